@@ -5,10 +5,10 @@ import sys
 from factorywager.addons.diagnostics.overview.overview import Overview
 from factorywager.addons.ui.source import OverviewSource
 from factorywager.cli.reader import parse_options
-from factorywager.cli.registry import load_command
+from factorywager.cli.registry import load
 
 shown: list[Overview] = []
-source = OverviewSource(parse_options(load_command("ui").Options, [], "fw"))
+source = OverviewSource(parse_options(load("ui").Options, [], "fw"))
 source.gather(shown.append, anew=True)
 source.close()
 sys.exit(next((note for note in shown[-1].unknown if note.startswith("could not")), 0))

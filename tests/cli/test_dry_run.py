@@ -13,7 +13,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.options import DryRunOptions
-from factorywager.cli.registry import GROUPS, NAMES, load_command
+from factorywager.cli.registry import GROUPS, NAMES, load
 from factorywager.errors import AccessDeniedError
 from factorywager.model.operation import Verb
 from factorywager.model.settings import DEFAULT_SERVICE
@@ -190,7 +190,7 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         (command.directory / "bin" / "git-credential-factorywager").touch(0o755)
         command.env["PATH"] = f"{command.directory / 'bin'}:{command.env['PATH']}"
     before = _snapshot(command)
-    rehearses = issubclass(load_command(name).Options, DryRunOptions)
+    rehearses = issubclass(load(name).Options, DryRunOptions)
     if rehearses:
         dry = _run(command, name, "--dry-run")
         assert _snapshot(command) == before

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from factorywager.cli.registry import DEPRECATED_COMMANDS, NAMES, load_command
+from factorywager.cli.registry import FORMER, NAMES, load
 from factorywager.cli.schemas import find_document_type
 from harness.command_line import CommandLine
 
@@ -38,10 +38,10 @@ def test_vault_restore_needs_a_version(changed: CommandLine) -> None:
 
 def test_a_former_name_is_shown_nowhere_but_in_its_own_help(command: CommandLine) -> None:
     shown = command("--help").out + command("vault", "--help").out
-    for name, now in DEPRECATED_COMMANDS.items():
+    for name, now in FORMER.items():
         assert name not in NAMES
         assert now.partition(" --")[0] in NAMES
         assert name.encode() not in shown
         assert command("help", *name.split()).status == 0
         assert find_document_type(name) == find_document_type(now.partition(" --")[0])
-        assert load_command(name).__doc__
+        assert load(name).__doc__

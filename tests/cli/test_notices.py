@@ -164,7 +164,7 @@ def _bare_options(text: str) -> list[str]:
 
 @cache
 def _own() -> frozenset[str]:
-    commands = [registry.load_command(name).Options for name in registry.NAMES]
+    commands = [registry.load(name).Options for name in registry.NAMES]
     return frozenset(flag for options in (CommonOptions, *commands) for field in options.FIELDS for flag in field.flags)
 
 

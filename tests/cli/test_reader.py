@@ -11,7 +11,7 @@ from factorywager.cli.mistyped import make_unknown_command_error
 from factorywager.cli.options import CommonOptions, argument, flag, option, optional, remaining, repeated
 from factorywager.cli.parser import build_parser
 from factorywager.cli.reader import HelpRequested, parse_options
-from factorywager.cli.registry import NAMES, load_command
+from factorywager.cli.registry import NAMES, load
 from factorywager.errors import ArgumentValueError
 
 
@@ -146,7 +146,7 @@ def test_help_is_asked_for_in_any_place(word: str) -> None:
 
 @pytest.mark.parametrize("name", NAMES)
 def test_help_and_completion_know_what_the_reader_reads(name: str) -> None:
-    kind = load_command(name).Options
+    kind = load(name).Options
     made: argparse.ArgumentParser = build_parser(name, kind, None)
     shown = {flag for action in made._actions for flag in action.option_strings}
     assert shown == {flag for field in kind.FIELDS for flag in field.flags} | {"-h", "--help"}

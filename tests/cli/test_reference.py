@@ -12,7 +12,7 @@ import pytest
 from factorywager import errors
 from factorywager.cli import main
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import NAMES, load_command
+from factorywager.cli.registry import NAMES, load
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNSEARCHED
 from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
@@ -28,7 +28,7 @@ _STATUSES = _ERRORS.partition("## Exit statuses")[2].partition("\n## ")[0]
 
 
 def _fields(name: str) -> tuple[OptionField, ...]:
-    return load_command(name).Options.FIELDS
+    return load(name).Options.FIELDS
 
 
 def _flags(fields: Iterable[OptionField]) -> set[str]:

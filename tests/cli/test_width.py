@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.cli.help import format_all_commands, format_family, format_overview, reflow
 from factorywager.cli.parser import build_parser
-from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load_command
+from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load
 from factorywager.system.terminal.width import display_width, layout_table, wrap_lines
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
@@ -22,7 +22,7 @@ def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatc
     monkeypatch.setenv("COLUMNS", str(columns))
     said = {"": format_overview(), "--all": format_all_commands()} | {name: format_family(name) for name in FAMILIES}
     for name in NAMES:
-        command = load_command(name)
+        command = load(name)
         said[name] = build_parser(f"factorywager {name}", command.Options, reflow(command.__doc__ or "")).format_help()
     lines = [line.strip() for text in said.values() for line in text.splitlines() if display_width(line) > columns]
     assert [line for line in lines if " " in line] == []  # one word is left to the terminal, to be copied whole

@@ -14,7 +14,7 @@ import pytest
 
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.reader import split_command_line
-from factorywager.cli.registry import FAMILIES, NAMES, load_command
+from factorywager.cli.registry import FAMILIES, NAMES, load
 from harness.parts import require
 
 ROOT = Path(__file__).parents[2]
@@ -191,7 +191,7 @@ def test_a_command_line_in_the_prose_can_be_typed(span: str) -> None:
     if line.command in ("help", "") or line.command in FAMILIES:
         return
     assert line.command in NAMES
-    fields = (*CommonOptions.FIELDS, *load_command(line.command).Options.FIELDS)
+    fields = (*CommonOptions.FIELDS, *load(line.command).Options.FIELDS)
     known = {flag for field in fields for flag in field.flags}
     ours = takewhile(lambda word: word != "--", line.arguments)
     assert {word.partition("=")[0] for word in ours if word.startswith("--")} <= known | {"--help"}

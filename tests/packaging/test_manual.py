@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.registry import FAMILIES, NAMES, load_command
+from factorywager.cli.registry import FAMILIES, NAMES, load
 from harness.pages import manual
 from harness.parts import require
 
@@ -63,7 +63,7 @@ def _shown(name: str) -> str:
 def test_a_page_shows_what_the_help_shows(name: str) -> None:
     page = " ".join(_shown(f"factorywager-{name.replace(' ', '-')}.1").split())
     assert f"fw {name} [OPTIONS]" in page
-    for field in load_command(name).Options.FIELDS:
+    for field in load(name).Options.FIELDS:
         for flag in field.flags or (str(field.metavar),):
             assert flag in page
         assert " ".join(field.help.replace("…", "...").replace("`", "").split()) in page

@@ -18,7 +18,7 @@ from .command_session import CommandSession
 from .options import CommonOptions
 from .output import Output
 from .parser import Completer, add_options
-from .registry import FAMILIES, GROUPS, NAMES, load_command
+from .registry import FAMILIES, GROUPS, NAMES, load
 
 _TIMEOUT = 2.0
 
@@ -55,7 +55,7 @@ def build_full_parser() -> ArgumentParser:
             below = families[family] if family else commands
             add_options(
                 below.add_parser(last, help=summary, add_help=False),
-                load_command(name).Options,
+                load(name).Options,
                 _COMPLETERS | _COMPLETER_OVERRIDES.get(name, {}),
             )
     return root

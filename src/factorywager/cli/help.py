@@ -13,7 +13,7 @@ from ..system.terminal.width import terminal_width, wrap_lines
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
-from .registry import DEPRECATED_COMMANDS, FAMILIES, GROUPS, HIDDEN, NAMES, CommandModule, load_command
+from .registry import FAMILIES, FORMER, GROUPS, HIDDEN, NAMES, CommandModule, load
 
 _COLUMNS: Final = "   "  # separates two columns in a command's docstring
 
@@ -69,8 +69,8 @@ def handle_non_command(line: CommandLine) -> int:
 def _help(words: Sequence[str], options: Sequence[str]) -> int:
     """Serve ``factorywager help [--all] [COMMAND]``."""
     name = " ".join(words)
-    if name in NAMES or name in DEPRECATED_COMMANDS:
-        return print_command_help(f"fw {name}", load_command(name))
+    if name in NAMES or name in FORMER:
+        return print_command_help(f"fw {name}", load(name))
     if name and name not in FAMILIES:
         raise make_unknown_command_error(name, in_help=True)
     write(

@@ -114,14 +114,14 @@ def run_line(
         complete()
     from .output import set_color_mode
     from .reader import split_command_line
-    from .registry import DEPRECATED_COMMANDS, NAMES, load_command
+    from .registry import FORMER, NAMES, load
 
     line = split_command_line(argv)
-    if line.command not in NAMES and line.command not in DEPRECATED_COMMANDS:
+    if line.command not in NAMES and line.command not in FORMER:
         from .help import handle_non_command
 
         return handle_non_command(line)
-    program, command = f"fw {line.command}", load_command(line.command)
+    program, command = f"fw {line.command}", load(line.command)
     from .reader import HelpRequested, parse_options
 
     try:
@@ -132,8 +132,8 @@ def run_line(
         return print_command_help(program, command)
     output.quiet, output.as_json = options.quiet, options.json
     set_color_mode(options.color)
-    if line.command in DEPRECATED_COMMANDS:
-        output.warning(f"`{program}` is deprecated; use `fw {DEPRECATED_COMMANDS[line.command]}`")
+    if line.command in FORMER:
+        output.warning(f"`{program}` is deprecated; use `fw {FORMER[line.command]}`")
     for text in options.outdated:
         output.warning(text)
 

@@ -143,7 +143,7 @@ HIDDEN: Final = frozenset({"helper"})
 
 # Former names of commands, each with what to use now: they are accepted with a warning, and no list, help or page shows
 # them.  Like every command they have a module, which leaves the work to the command that took over.
-DEPRECATED_COMMANDS: Final = MappingProxyType(
+FORMER: Final = MappingProxyType(
     {
         "vault history": "history --store vault",
     }
@@ -205,7 +205,7 @@ FAMILIES: Final = MappingProxyType(
 )
 
 
-def load_command(name: str) -> CommandModule:
+def load(name: str) -> CommandModule:
     """The command of that name: ``vault init`` is ``cli/vault/commands/init.py``."""
     return cast("CommandModule", import_module(find_module_name(name)))
 

@@ -23,7 +23,7 @@ from typing import (
     is_typeddict,
 )
 
-from .registry import NAMES, find_module_name, load_command
+from .registry import NAMES, find_module_name, load
 
 
 class Schema:
@@ -53,7 +53,7 @@ def build_documents_schema() -> dict[str, Any]:
 @cache
 def find_document_type(name: str) -> Any:
     """The type of the document in what the command's ``run`` returns."""
-    command = load_command(name)
+    command = load(name)
     known = {name: each for module in [*_import_document_modules(), command] for name, each in vars(module).items()}
     (kind,) = get_args(get_type_hints(command.run, known, include_extras=True)["return"])
     return kind

@@ -19,7 +19,7 @@ from factorywager.addons.demo.commands import demo, example_project
 from factorywager.addons.demo.commands.example_project import ENTRIES, ExampleProject
 from factorywager.cli import main as module
 from factorywager.cli.reader import parse_options, split_command_line
-from factorywager.cli.registry import NAMES, load_command
+from factorywager.cli.registry import NAMES, load
 from factorywager.errors import PlatformError
 from factorywager.model.ref import DEMO, VAULT
 from harness.command_line import CommandLine
@@ -97,7 +97,7 @@ def test_every_command_and_call_that_it_shows_exists() -> None:
         if program == "fw":
             line = split_command_line(words)
             assert line.command in NAMES
-            parse_options(load_command(line.command).Options, line.arguments, program)
+            parse_options(load(line.command).Options, line.arguments, program)
     for scene in demo._SCENES:
         owner, _, call = scene.call.removeprefix("await ").rpartition(".")
         assert not scene.call or hasattr(AsyncSecrets if owner else factorywager, call.partition("(")[0])

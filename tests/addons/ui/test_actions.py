@@ -24,7 +24,7 @@ from factorywager.addons.ui.commands.ui import Options
 from factorywager.addons.ui.panel import PanelInput
 from factorywager.addons.ui.value import ValueView
 from factorywager.cli.reader import parse_options, split_command_line
-from factorywager.cli.registry import load_command
+from factorywager.cli.registry import load
 from factorywager.errors import ArgumentValueError
 from factorywager.model import Ref
 from harness.command_line import CommandLine
@@ -141,7 +141,7 @@ def test_a_value_is_no_argument() -> None:
     assert parse_command("set token --generate 24")[0] == "set"
     for words, does_print in (("get x", True), ("get x --copy", False), ("set x --generate --show", True)):
         line = split_command_line(words.split())
-        options = parse_options(load_command(line.command).Options, line.arguments, "factorywager")
+        options = parse_options(load(line.command).Options, line.arguments, "factorywager")
         assert prints_values(line.command, options) is does_print
 
 

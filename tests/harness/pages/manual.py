@@ -14,7 +14,7 @@ from typing import Final
 
 from factorywager import __version__
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import FAMILIES, GROUPS, NAMES, load_command
+from factorywager.cli.registry import FAMILIES, GROUPS, NAMES, load
 
 ROOT: Final = Path(__file__).parents[3]
 DIRECTORY: Final = ROOT / "docs" / "man"
@@ -80,7 +80,7 @@ def _summary(name: str) -> str:
 
 
 def _command(name: str) -> str:
-    command = load_command(name)
+    command = load(name)
     own = [field for field in command.Options.FIELDS if field.name not in _SHARED]
     arguments = [field for field in own if not field.flags]
     options = [field for field in own if field.flags]

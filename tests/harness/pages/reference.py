@@ -18,7 +18,7 @@ from jsonschema import Draft202012Validator, FormatChecker
 
 from factorywager.cli import options
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import GROUPS, NAMES, load_command
+from factorywager.cli.registry import GROUPS, NAMES, load
 from factorywager.cli.schemas import build_documents_schema
 
 PATH: Final = Path(__file__).parents[3] / "docs/reference/cli.md"
@@ -94,7 +94,7 @@ def _spaced(notes: str) -> str:
 
 def _section(name: str) -> str:
     fields = [field for field in _fields(name) if field not in _COMMON]
-    purpose, *others = (load_command(name).__doc__ or "").strip().split("\n\n")
+    purpose, *others = (load(name).__doc__ or "").strip().split("\n\n")
     usage = [_usage(name, fields)] if any(not field.flags for field in fields) else []
     parts = [*usage, fill(" ".join(purpose.split()), _WIDTH, break_on_hyphens=False) + "\n"]
     parts += [_two_columns(each) for each in others if _COLUMNS.match(each)]
@@ -110,7 +110,7 @@ def _two_columns(text: str) -> str:
 
 
 def _fields(name: str) -> Sequence[OptionField]:
-    return load_command(name).Options.FIELDS
+    return load(name).Options.FIELDS
 
 
 def _usage(name: str, fields: Iterable[OptionField]) -> str:

@@ -18,12 +18,12 @@ FILES = [".env", ".env.local", "-", "a.log", "B.LOG", "[a].log", "[x]/c.log", "s
 READ = """
 import json, os, sys
 from factorywager.cli.reader import parse_options, split_command_line
-from factorywager.cli.registry import load_command
+from factorywager.cli.registry import load
 os.chdir(os.environ["USERPROFILE"])
 found = []
 for words, field in json.load(sys.stdin):
     line = split_command_line(words)
-    found.append(getattr(parse_options(load_command(line.command).Options, line.arguments, "fw"), field))
+    found.append(getattr(parse_options(load(line.command).Options, line.arguments, "fw"), field))
 print(json.dumps(found))
 """
 

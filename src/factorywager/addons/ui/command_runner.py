@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 from textual.app import App, SuspendNotSupported
 
 from ...cli.reader import HelpRequested, parse_options, split_command_line
-from ...cli.registry import NAMES, load_command
+from ...cli.registry import NAMES, load
 from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
 from ...flow import Deadline
 from ...model import Ref
@@ -263,7 +263,7 @@ def parse_command(words: str) -> tuple[str, CommonOptions]:
     if line.command not in NAMES:
         raise ArgumentValueError("unknown command")
     try:
-        options = parse_options(load_command(line.command).Options, line.arguments, f"fw {line.command}")
+        options = parse_options(load(line.command).Options, line.arguments, f"fw {line.command}")
     except HelpRequested:
         raise ArgumentValueError(f"run `fw {line.command} --help` in a terminal to see the help") from None
     if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):

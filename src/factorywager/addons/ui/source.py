@@ -14,7 +14,7 @@ from ...cli.command_session import CommandSession
 from ...cli.output import Output
 from ...cli.project import current
 from ...cli.reader import parse_options, split_command_line
-from ...cli.registry import load_command
+from ...cli.registry import load
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import default_home, state_directory
@@ -95,7 +95,7 @@ class OverviewSource:
             FactoryWagerError: it fails.
         """
         line = split_command_line(shlex.split(words))
-        command = load_command(line.command)
+        command = load(line.command)
         session = CommandSession(
             line.command, parse_options(command.Options, line.arguments, "fw"), _create_quiet_output()
         )

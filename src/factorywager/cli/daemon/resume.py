@@ -12,7 +12,7 @@ from ..command_session import CommandSession
 from ..main import run_line
 from ..output import Output, make_write_error, set_color_mode
 from ..reader import parse_options, split_command_line
-from ..registry import load_command
+from ..registry import load
 
 if TYPE_CHECKING:
     from ...middleware.stack import CallNext, OperationContext
@@ -29,7 +29,7 @@ def report_write_error(number: int, argv: Sequence[str], output: Output, alone: 
     """Raise the error for the client's failed write (errno ``number``); running the command would repeat output."""
     line = split_command_line(argv)
     if line.command is not None:
-        set_color_mode(parse_options(load_command(line.command).Options, line.arguments, "fw", line.before).color)
+        set_color_mode(parse_options(load(line.command).Options, line.arguments, "fw", line.before).color)
     raise make_write_error(OSError(number, os.strerror(number)))
 
 
