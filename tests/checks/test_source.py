@@ -94,7 +94,7 @@ def test_capabilities_are_flows() -> None:
     module = r"\b(?:blocking|asynchronous)\b"
     drivers = re.compile(rf"^\s*(?:from|import)\b.*{module}|{module}\.run\b", re.MULTILINE)
     above = {"__init__.py", "aio.py", "blocking.py", "api", "bench", "cli", "commands", "contrib", "testing"}
-    above |= {"flow", "stores", "transports"}  # the drivers, and the session bus, which has a client for each world
+    above |= {"flow", "stores", "system"}  # the drivers, and the session bus, which has a client for each world
     above |= {"backup"}  # for its commands alone
     above |= {"project_reader.py"}  # on worker threads, in the broker's own process
     above |= {"watch.py", "lease_renewal.py"}  # on threads of `run`, beside its command
