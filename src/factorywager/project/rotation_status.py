@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..addons.rotation.record import JOURNAL_KIND, describe_state
 from ..flow import Flow
 from ..model import Info, Ref
+from ..records.addon_journals import load_journal_kind
 from ..records.reader import JournalReader
 from .manifest.policy import DueDate, compute_due_date
 
@@ -49,13 +49,15 @@ def read_rotation_statuses(
 
 
 def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
-    records = JournalReader.of(operations, JOURNAL_KIND)
+    kind = load_journal_kind("rotations")
+    if kind is None or kind.states is None:
+        return {}
+    records = JournalReader.of(operations, kind)
     try:
         journals = yield from records.journals()
     finally:
         records.close()
-    unfinished = [(each.items[0], describe_state(each)) for each in journals if each.unfinished]
-    return {Ref(rotated.service, name): state for rotated, state in unfinished for name in rotated.names}
+    return {ref: state for each in journals if each.unfinished for ref, state in kind.states(each).items()}
 
 
 def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:

@@ -93,6 +93,7 @@ class JournalKind(NamedTuple, Generic[Item]):
         codec: how its items are serialized.
         earlier: its legacy layout, or ``None`` if it never had one.
         moved: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
+        states: returns the state of each secret in an unfinished run, for `fw list`; ``None`` if it shows none.
     """
 
     name: str
@@ -100,6 +101,7 @@ class JournalKind(NamedTuple, Generic[Item]):
     codec: Codec[Item]
     earlier: LegacyJournalKind | None = None
     moved: Callable[[Item, HomeRelocation], Item] | None = None
+    states: Callable[[Journal[Item]], Mapping[Ref, str]] | None = None
 
 
 class JournalReader(Generic[Item]):

@@ -9,14 +9,18 @@ from pathlib import Path
 import pytest
 
 from factorywager import Secrets
+from factorywager.addons.integrations.setup.runs import INTEGRATIONS
+from factorywager.addons.rotation.record import JOURNAL_KIND as ROTATIONS
+from factorywager.addons.sync.record import JOURNAL_KIND as SYNCS
 from factorywager.cli.main import main
-from factorywager.cli.secrets.purging import JOURNAL_KINDS, purge
+from factorywager.cli.secrets.purging import purge
 from factorywager.errors import ConflictError, DeadlineError, NotFoundError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_home
 from factorywager.model.stored_format import StoredFormat
+from factorywager.project.migrated.notes import MIGRATIONS
 from factorywager.records.journal import Codec, Stage
 from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms
@@ -52,7 +56,7 @@ def begin(secrets: Secrets) -> Begin:
 
 
 def _journals(secrets: Secrets, room: str) -> int:
-    (known,) = [each for each in JOURNAL_KINDS if each.name == room]
+    (known,) = [each for each in (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS) if each.name == room]
     records = JournalReader.of(secrets.operations, known)
     try:
         return len(run(records.journals()))
@@ -107,7 +111,7 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     """The next call must find by the values what has kept them."""
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
-    (known,) = [each for each in JOURNAL_KINDS if each.name == "rotations"]
+    known = ROTATIONS
     rotating = run(JournalReader.of(secrets.operations, known).open_writer())
     with pytest.raises(DeadlineError, match="another rotation did not finish"):
         run(purge(secrets.operations.until(Deadline(1)), TOKEN))

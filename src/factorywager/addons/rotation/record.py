@@ -87,11 +87,19 @@ def _decode(document: dict[str, Any]) -> RotationRecord:
 
 
 FORMAT: Final = StoredFormat("the rotation record", 1)
+
+
+def _list_states(journal: Journal[RotationRecord]) -> dict[Ref, str]:
+    record = journal.items[0]
+    return {Ref(record.service, name): describe_state(journal) for name in record.names}
+
+
 JOURNAL_KIND: Final = JournalKind(
     "rotations",
     "rotation",
     Codec(FORMAT, RotationRecord._asdict, _decode),
     moved=lambda each, way: each._replace(directory=way(each.directory)),
+    states=_list_states,
 )
 
 

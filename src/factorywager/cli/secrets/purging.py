@@ -7,9 +7,6 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import Any, Final, NamedTuple
 
-from ...addons.integrations.setup.integrations import INTEGRATIONS
-from ...addons.rotation.record import JOURNAL_KIND as ROTATIONS
-from ...addons.sync.record import JOURNAL_KIND as SYNCS
 from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...middleware.history import RECORD_KIND
@@ -18,13 +15,12 @@ from ...model.home import records_home
 from ...model.secret import is_protected
 from ...operations import Operations, leaks, make_offline_middleware
 from ...project.migrated.notes import MIGRATIONS
+from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
 from ...records.journal import Journal
 from ...records.reader import JournalKind, JournalReader
 from ...records.vaults import KeyStore, RecordVault
 from ...records.writer import JournalWriter
-
-JOURNAL_KINDS: Final[tuple[JournalKind[Any], ...]] = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS)
 
 PURGE_LIMITATIONS: Final = (
     "the issuer still accepts the value until you revoke it",
@@ -70,6 +66,11 @@ class _MatchingJournals:
             self.writer.close()
 
 
+def list_journal_kinds() -> list[JournalKind[Any]]:
+    """Return the kinds of journals that may hold a copy of a secret on this machine."""
+    return [MIGRATIONS, *filter(None, map(load_journal_kind, ADDON_JOURNALS))]
+
+
 def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[PurgeResult]:
     """Remove an entry with everything that this program keeps of it; what was interrupted can be repeated.
 
@@ -88,7 +89,7 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
     """
     operations = operations.stored()
     values = yield from _read_all_values(operations, ref)
-    matches = [_MatchingJournals(operations, kind) for kind in JOURNAL_KINDS]
+    matches = [_MatchingJournals(operations, kind) for kind in list_journal_kinds()]
     try:
         for each in matches:
             yield from _find_journals(operations, each, ref, values, dry_run=dry_run)
@@ -135,7 +136,9 @@ def _visit_runs(
     operations: Operations, ref: Ref, values: Sequence[Secret], *, dry_run: bool
 ) -> Flow[dict[str, list[str]]]:
     found = {}
-    for kind in JOURNAL_KINDS if values else (INTEGRATIONS,):  # the others encrypt what they keep of a protected entry
+    for kind in list_journal_kinds():
+        if not values and kind.name != "integrations":  # the others encrypt what they keep of a protected entry
+            continue
         with closing(_MatchingJournals(operations, kind)) as matching:
             yield from _find_journals(operations, matching, ref, values, dry_run=dry_run)
             if matching.journals:
@@ -154,7 +157,7 @@ def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]
     .. versionadded:: 1.4
     """
     found: dict[str, int] = {}
-    for kind in JOURNAL_KINDS:
+    for kind in list_journal_kinds():
         matching = _MatchingJournals(operations, kind)
         try:
             journals = yield from matching.reader.journals()
@@ -221,7 +224,7 @@ def _find_journals(
         items = [matching.kind.codec.encode(item) for item in journal.items]
         if not mentions_secret(matching.kind.name, items, ref):
             held = yield from matching.reader.read_all_saved(journal)
-            has_moved = matching.kind is INTEGRATIONS and has_moved_login(items, held, ref)
+            has_moved = matching.kind.name == "integrations" and has_moved_login(items, held, ref)
             if not has_moved and not search.occurs_in(held.values()):
                 continue
         _require_finished(operations, matching.kind, journal, ref)

@@ -21,7 +21,7 @@ import os
 import re
 from collections.abc import Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Literal
 
 from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
 from ....formats.age.keys import PrivateKey
@@ -42,7 +42,7 @@ from ...results import Result, Table
 from ...secrets.labels import label_secret
 from ...secrets.naming import format_command_argument
 from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
-from ...secrets.purging import JOURNAL_KINDS
+from ...secrets.purging import list_journal_kinds
 from ...session import Session
 from ...statuses import EXIT_UNSEARCHED
 from .copies import describe_place, list_remaining_copies
@@ -52,8 +52,6 @@ from .selection import list_other_places, select_named, select_project
 if TYPE_CHECKING:
     from ....project.inventory import ValueLocation
     from .documents import ProtectedSecret, Protection
-
-_SINGULAR: Final = {room.name: room.one for room in JOURNAL_KINDS}
 
 
 class Options(ConfirmedOptions, ProjectOptions):
@@ -215,8 +213,9 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
 
 def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
     counts = [(sum(plan.versions for plan in plans), "", "previous version")]
-    for room, one in _SINGULAR.items():
-        counts.append((len({each for plan in plans for each in plan.runs.get(room, ())}), "the undo data of ", one))
+    for kind in list_journal_kinds():
+        runs = {each for plan in plans for each in plan.runs.get(kind.name, ())}
+        counts.append((len(runs), "the undo data of ", kind.one))
     counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
     text = " and ".join(before + format_count(count, noun) for count, before, noun in counts if count)
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
