@@ -9,14 +9,11 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from ..matching import gitignore
 from ..system.files.descriptor import describe_skip_reason
 from ..system.files.reading import read_regular_file
-
-if TYPE_CHECKING:
-    from ..addons.scan.finding import Findings
 
 FWIGNORE: Final = ".fwignore"
 GITIGNORE: Final = ".gitignore"
@@ -25,6 +22,22 @@ GITIGNORE: Final = ".gitignore"
 MAX_IGNORE_FILE_SIZE: Final = 1 << 16  # bytes of a rules file
 _MAX_RULES: Final = 2000  # rules of a directory and those above it
 TOO_LONG: Final = f"ignore file not applied: larger than {MAX_IGNORE_FILE_SIZE:,} bytes"
+
+
+class ExclusionReport(Protocol):
+    """Notes the ignore files that are not applied, and the paths that are excluded."""
+
+    def skip(self, path: str, reason: str, /) -> None: ...
+
+    def record_excluded(self, by: str, is_directory: bool, /) -> None: ...
+
+
+class _NoReport:
+    def skip(self, path: str, reason: str, /) -> None:
+        pass
+
+    def record_excluded(self, by: str, is_directory: bool, /) -> None:
+        pass
 
 
 class ScanRules:
@@ -36,12 +49,12 @@ class ScanRules:
         findings: notes the paths that are left out, and the files that are not followed.
     """
 
-    def __init__(self, patterns: Sequence[str], files: Sequence[str], findings: Findings) -> None:
+    def __init__(self, patterns: Sequence[str], files: Sequence[str], findings: ExclusionReport | None = None) -> None:
         self._patterns = (
             gitignore.IgnoreRules("\n".join(patterns).encode("utf-8", "surrogateescape")) if patterns else None
         )
         self._files = files
-        self._findings = findings
+        self._findings = _NoReport() if findings is None else findings
         self._found: dict[str, list[tuple[str, gitignore.IgnoreRules]]] = {}
         self._root = ""
 

@@ -44,12 +44,12 @@ from .sources.source import EnvironmentSource, Source, SourceAttempt
 from .sources.sources import ProjectSources
 
 if TYPE_CHECKING:
-    from ..addons.leases.leases import LeaseManager
     from ..model import Info, Ref
     from .dotenv.resolving import DotenvSources
     from .inheritance import InheritedEnvironment
     from .manifest.policy import DueDate
     from .project import Project
+    from .sources.lease_source import LeaseProvider
     from .sources.store_source import StoreSource
 
 _REFERENCE = re.compile(b"fw://")
@@ -84,7 +84,7 @@ class Resolver:
         ask: Callable[[Declaration], Secret] | None = None,
         allowed: Callable[[], bool] = lambda: False,
         settings: Settings | None = None,
-        leases: LeaseManager | None = None,
+        leases: LeaseProvider | None = None,
     ) -> None:
         self.project = project
         self.manifest = project.manifest

@@ -172,14 +172,11 @@ class RunResources:
 
                 self.value_files = MemoryFiles()
         if self.leases is None and any(source_keys["kind"] == "lease" for source_keys in manifest.sources.values()):
-            from ..addons.leases.leases import LeaseManager
             from ..addons.leases.renewal import LeaseRenewal
 
-            leases = LeaseManager(self.session.operations, os.environ, self.session.output.warning)
-            if self.watch is not None:
-                self.leases = LeaseRenewal(leases, self.watch.request_check)
-            else:
-                self.leases = LeaseRenewal(leases, None if self.broker is None else lambda: self._plan(self))
+            replan = None if self.broker is None else lambda: self._plan(self)
+            again = replan if self.watch is None else self.watch.request_check
+            self.leases = LeaseRenewal.open(self.session.operations, self.session.output.warning, again)
 
     def open_folder(self, variables: Sequence[str]) -> None:
         """Open a folder for the files of these variables, unless they have a place."""

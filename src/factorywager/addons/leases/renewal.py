@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import threading
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...flow.blocking import run
 from ...system.supervision.child import start_background_thread
+from .leases import LeaseManager
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .leases import LeaseManager
+    from ...operations import Operations
 
 _SHUTDOWN_TIMEOUT: Final = 10.0  # seconds for a renewal that is under way
 _RETRY_DELAY: Final = 5.0  # seconds, when there is no new lease yet
@@ -30,6 +32,13 @@ class LeaseRenewal:
         self._refresh = again
         self._ended = threading.Event()
         self._thread: threading.Thread | None = None
+
+    @classmethod
+    def open(
+        cls, operations: Operations, report: Callable[[str], None], again: Callable[[], object] | None
+    ) -> LeaseRenewal:
+        """Return the renewal for a new run, which has no leases yet; see `LeaseManager` for the arguments."""
+        return cls(LeaseManager(operations, os.environ, report), again)
 
     def begin(self) -> None:
         """Renew the leases from now on: the command is about to start."""

@@ -11,12 +11,12 @@ from ...errors import FactoryWagerError, NotFoundError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...addons.leases.leases import LeaseManager
     from ...model import Secret
     from ...project.inventory import Inventory
     from ...project.manifest.compiled import Declaration, Manifest
     from ...project.project import Project
     from ...project.resolver import Resolver
+    from ...project.sources.lease_source import LeaseProvider
     from ..session import Session
 
 
@@ -93,7 +93,7 @@ def create_resolver(
     session: Session,
     project: Project,
     ask: Callable[[Declaration], Secret] | None = None,
-    leases: LeaseManager | None = None,
+    leases: LeaseProvider | None = None,
 ) -> Resolver:
     """A resolver of a project's values; the caller closes it."""
     from ...project.resolver import Resolver

@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ...addons.scan.finding import Findings
 from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
@@ -69,7 +68,7 @@ def find_env_reads(
     """
     count = 0
     skipped: set[str] = set()  # several Compose files may include the same one
-    rules = ScanRules((), (GITIGNORE, FWIGNORE), Findings())
+    rules = ScanRules((), (GITIGNORE, FWIGNORE))
     rules.set_root(directory)
     waiting = [(directory, "")]
     while waiting:

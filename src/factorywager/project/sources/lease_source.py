@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, Protocol
 
 from ...errors import AccessDeniedError
 from ...flow import Deadline, Flow
@@ -12,8 +12,13 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...addons.leases.leases import LeaseManager
     from .lease_record import AuthLookup, LeaseRecord
+
+
+class LeaseProvider(Protocol):
+    """Obtains the leases of one run, and owns their values. The `leases` add-on implements it."""
+
+    def obtain(self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup, /) -> Flow[Mapping[str, Secret]]: ...
 
 
 class LeaseSource:
@@ -29,7 +34,7 @@ class LeaseSource:
     one_by_one = True
 
     def __init__(
-        self, name: str, lease: LeaseRecord, leases: LeaseManager | None, allowed: Callable[[], bool], auth: AuthLookup
+        self, name: str, lease: LeaseRecord, leases: LeaseProvider | None, allowed: Callable[[], bool], auth: AuthLookup
     ) -> None:
         self.name = name
         self._lease = lease

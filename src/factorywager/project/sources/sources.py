@@ -20,9 +20,9 @@ from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource,
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
-    from ...addons.leases.leases import LeaseManager
     from ...system.programs import ProjectCommandRunner
     from ..project import Project
+    from .lease_source import LeaseProvider
     from .search import ChainLookup
 
 
@@ -37,7 +37,7 @@ class ProjectSources:
         ask: Callable[[Declaration], Secret] | None,
         allowed: Callable[[], bool],
         settings: Settings | None,
-        leases: LeaseManager | None,
+        leases: LeaseProvider | None,
     ) -> None:
         self._project = project
         self._manifest = project.manifest
