@@ -53,11 +53,9 @@ def build_full_parser() -> ArgumentParser:
         for name, summary in group.items():
             family, _, last = name.rpartition(" ")
             below = families[family] if family else commands
-            add_options(
-                below.add_parser(last, help=summary, add_help=False),
-                load(name).Options,
-                _COMPLETERS | _COMPLETER_OVERRIDES.get(name, {}),
-            )
+            command = load(name)
+            completers = _COMPLETERS | getattr(command, "COMPLETERS", {})
+            add_options(below.add_parser(last, help=summary, add_help=False), command.Options, completers)
     return root
 
 
@@ -114,18 +112,6 @@ def _complete_formats(**_: object) -> list[str]:
     return list(FORMATS)
 
 
-def _complete_places(**_: object) -> list[str]:
-    from ..addons.scan.scan import PLACES
-
-    return ["all", "none", *PLACES]
-
-
-def _complete_drivers(**_: object) -> list[str]:
-    from ..addons.rotation.drivers import names
-
-    return list(names())
-
-
 def _complete_from(*values: str) -> Completer:
     return lambda **_: list(values)
 
@@ -138,13 +124,12 @@ def _complete_nothing(**_: object) -> list[str]:
     return []  # otherwise file names would be offered as secrets
 
 
+# By the name of the field. A command's module can add or replace some with its own `COMPLETERS`.
 _COMPLETERS: Final[dict[str, Completer]] = {
     **dict.fromkeys(("name", "names", "pattern", "only", "excepted"), complete_names),
     **dict.fromkeys(("service", "to_service"), complete_services),
     **dict.fromkeys(("store", "to_store"), _complete_stores),
-    "places": _complete_places,
     "format": _complete_formats,
-    "driver": _complete_drivers,
     "span": _complete_from("15m", "1h", "8h", "1d", "7d"),
     "expires": _complete_from("30d", "90d", "180d", "52w"),
     "symbols": _complete_from("all", "none"),
@@ -153,6 +138,7 @@ _COMPLETERS: Final[dict[str, Completer]] = {
     **dict.fromkeys(
         (
             "target",
+            "places",
             "text",
             "words",
             "clear",
@@ -169,6 +155,3 @@ _COMPLETERS: Final[dict[str, Completer]] = {
         _complete_nothing,
     ),
 }
-
-# where an option of that name has other values
-_COMPLETER_OVERRIDES: Final[dict[str, dict[str, Completer]]] = {"migrate": {"only": _complete_nothing}}

@@ -170,6 +170,9 @@ class Options(DryRunOptions):
         return FileTreatment.REPLACE if self.replace else FileTreatment.KEEP
 
 
+COMPLETERS = {"only": lambda **_: list[str]()}  # keys in the files, not names of secrets
+
+
 def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     options.check()
     session.allow_protected()  # only resuming and undoing read protected values

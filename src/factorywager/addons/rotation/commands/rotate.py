@@ -48,6 +48,7 @@ from ....model import Ref, standard_names
 from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
 from ..drivers import DRIVERS, detect_driver, make
+from ..drivers import names as list_driver_names
 from ..rotations import Rotations, RotationTask
 from ..schedule import plan_rotations
 from .report import build_rotations_result, describe_rotation, warn_of_copies, warn_of_kept_secrets
@@ -152,6 +153,9 @@ class Options(DryRunOptions, ReadingOptions):
 
 def _format_flag(verb: str) -> str:
     return f"--{verb.replace('_', '-')}"
+
+
+COMPLETERS = {"driver": lambda **_: list(list_driver_names())}
 
 
 def run(session: Session, options: Options) -> Result[RotationsShown]:

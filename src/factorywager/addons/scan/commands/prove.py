@@ -27,6 +27,7 @@ from ....model.ref import escape_text
 from ....records import signing
 from .. import page, proof, sealing
 from ..page import PageLine
+from .scan import COMPLETERS as SCAN_COMPLETERS
 from .scan import ScopeOptions, build_scope
 from .sources import open_main_store
 
@@ -63,6 +64,9 @@ class Options(ScopeOptions):
         "--key", "FILE", "with --verify: check the signature against this public key instead of using the store"
     )
     public_key: bool = flag("--public-key", help="print the public key for verifying this store's reports, and exit")
+
+
+COMPLETERS = SCAN_COMPLETERS
 
 
 def run(session: Session, options: Options) -> Result[Proof]:

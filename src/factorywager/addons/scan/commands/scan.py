@@ -136,6 +136,9 @@ class Options(ScopeOptions):
     sarif: bool = flag("--sarif", help="print the results as SARIF 2.1.0")
 
 
+COMPLETERS = {"places": lambda **_: ["all", "none", *PLACES]}
+
+
 def run(session: Session, options: Options) -> Result[Scanned]:
     if options.install_hook:
         return scan_hooks.install(session, options)
