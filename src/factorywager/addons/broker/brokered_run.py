@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from ...project.project import Project
     from ...project.resolver import Resolver
     from ...running.child_environment import ChildEnvironment
-    from ...running.commands.run import Options
+    from ...running.options import Options
     from ...system.launch import Program
 
 _NOT_STORED: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)

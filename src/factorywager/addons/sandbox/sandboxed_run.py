@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ...cli.session import Session
     from ...flow import Flow
-    from ...running.commands.run import Options
+    from ...running.options import Options
     from ...running.resources import RunResources
 
 T = TypeVar("T")

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...model.ref import escape_text
 from ...project.migrated.notes import FileTreatment
 
 if TYPE_CHECKING:
@@ -29,11 +27,12 @@ _TOOLS: Final = {
 
 def find_helper_tool(source: ValueFile) -> str | None:
     """The tool that reads a file, if it can ask the store instead of this very file."""
-    from ...addons.integrations.setup.files import tool_paths
-    from ...model.home import user_home
-
     tool = None if source.format is None else _TOOLS.get(source.format.name)
-    return tool if tool is not None and user_home() is not None and source.path in tool_paths(tool) else None
+    if tool is None:
+        return None
+    from ...addons.integrations.migration_offer import is_tool_file
+
+    return tool if is_tool_file(tool, source.path) else None
 
 
 def offer_credential_helpers(session: Session, read: list[ValueFile]) -> list[ValueFile]:
@@ -51,26 +50,9 @@ def offer_credential_helpers(session: Session, read: list[ValueFile]) -> list[Va
         if tool is None or not session.prompts.confirm(question):
             left.append(source)
             continue
-        from ...addons.integrations.commands.integrate import describe_verifications, make_unverified_prompt
-        from ...addons.integrations.setup.integrations import Integrations
+        from ...addons.integrations.migration_offer import set_up_helper
 
-        integrations = Integrations(
-            session.operations,
-            int(time.time()),
-            store=session.other_store,
-            accept=make_unverified_prompt(session, tool),
-        )
-        outcome = session.run(integrations.integrate(tool, ()))
-        for changed in outcome.files:
-            for line in (changed.path, *changed.difference()):
-                session.output.note(escape_text(line))
-        session.output.note(f"{tool} now gets its credentials from the store. To undo: fw integrate {tool} --undo")
-        for line in describe_verifications(tool, outcome):
-            session.output.note(line)
-        if outcome.advice:
-            session.output.note(escape_text(outcome.advice))
-        for warning in outcome.warnings:
-            session.output.warning(escape_text(warning))
+        set_up_helper(session, tool)
     return left
 
 

@@ -10,9 +10,9 @@ from ..standalone import build_standalone_plan
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ..options import Options
     from ..plan import RunPlan
     from ..resources import RunResources
-    from .run import Options
 
 _NEED_PROJECT: Final = ("profile", "reason", "scope", "besides", "no_inherit", "env_file", "watch", "broker", "sandbox")
 

@@ -13,7 +13,8 @@ from factorywager.cli.command_session import CommandSession
 from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError, PlatformError
-from factorywager.running.commands.run import Options, run
+from factorywager.running.commands.run import run
+from factorywager.running.options import Options
 
 from .projects import write_files
 

@@ -29,10 +29,9 @@ from ....model.suggestions import suggest_name
 from ....stores.forwarded.own_store import find_own_store
 from ....system.repositories import find_worktree_root
 from ..registry import AGENTS
+from ..verification_report import describe_verifications, make_unverified_prompt
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ..setup.integrations import IntegrationOutcome, Integrations
     from .documents import Integrable, Integrated, IntegratedFile
 
@@ -114,36 +113,6 @@ def _find_project(session: Session) -> str | None:
 def _find_checkout() -> str:
     """An agent's files outlast a manifest that `fw import --undo` has removed."""
     return find_worktree_root(os.getcwd()) or os.getcwd()
-
-
-def make_unverified_prompt(session: Session, tool: str) -> Callable[[str], bool]:
-    """Ask a person whether a login may move although the tool cannot show that it gets it."""
-
-    def accept(login: str) -> bool:
-        why = (
-            f"Cannot verify that {tool} can read {escape_text(login)}, "
-            "because the store must be unlocked interactively."
-        )
-        return session.at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
-
-    return accept
-
-
-def describe_verifications(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list[str]:
-    """The logins that the tool has got from the store, a line for each way in which it asks."""
-    ways: dict[tuple[str, bool], list[str]] = {}
-    for each in outcome.asked:
-        ways.setdefault((escape_text(each.command), each.answered), []).append(escape_text(each.login))
-    lines = []
-    for (command, answered), names in ways.items():
-        logins = ", ".join(names)
-        if dry_run:
-            lines.append(f"would verify that `{command}` gets {logins}, and change nothing if it does not")
-        elif answered:
-            lines.append(f"verified that `{command}` gets {logins} from the store")
-        else:
-            lines.append(f"did not verify that {tool} gets {logins}: the store must be unlocked interactively")
-    return lines
 
 
 def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:
