@@ -1,0 +1,108 @@
+"""`ServiceRotations`: the work behind the library's `Rotation`, which documents each method."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ...api.results import RotationInfo
+from ...errors import NotFoundError
+from ...flow import Flow
+from ...model import Ref, Secret
+from ...records.journal import Journal
+from .drivers import make
+from .record import RotationRecord, describe_state
+from .rotations import Rotations, RotationTask
+
+if TYPE_CHECKING:
+    from ...api.body import SecretsBody
+
+T = TypeVar("T")
+
+
+class ServiceRotations:
+    """The rotations of one service's secrets."""
+
+    def __init__(self, secrets: SecretsBody, service: str) -> None:
+        self._secrets = secrets
+        self._service = service
+
+    def rotate(
+        self,
+        ref: Ref,
+        driver: str,
+        *,
+        also: Sequence[str],
+        overlap: int | None,
+        leaked: bool,
+        options: Mapping[str, Any] | None,
+        ask: Callable[[str], Secret] | None,
+    ) -> Flow[RotationInfo]:
+
+        here = os.getcwd()
+        task = RotationTask(ref, driver, options or {}, here, also, overlap, leaked)
+
+        def act(rotations: Rotations) -> Flow[RotationInfo]:
+            return _build_info((yield from rotations.rotate(task)))
+
+        return self._run_locked(act, ask)
+
+    def resume(self, name: str, *, waits: bool, force: bool) -> Flow[RotationInfo]:
+        def act(rotations: Rotations) -> Flow[RotationInfo]:
+            open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.unfinished]
+            return _build_info(
+                (yield from rotations.resume(self._require_last(open_ones, name), waits=waits, force=force))
+            )
+
+        return self._run_locked(act)
+
+    def undo(self, name: str, *, force: bool) -> Flow[None]:
+        def act(rotations: Rotations) -> Flow[None]:
+            yield from rotations.undo(
+                self._require_last((yield from self._list_journals(rotations, name)), name), force=force
+            )
+
+        return self._run_locked(act)
+
+    def status(self, name: str | None) -> Flow[list[RotationInfo]]:
+        def act(rotations: Rotations) -> Flow[list[RotationInfo]]:
+            return [_build_info(journal) for journal in (yield from self._list_journals(rotations, name))]
+
+        return self._run_locked(act)
+
+    def _run_locked(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
+        """Act under the lock of the store's rotations, and release it."""
+
+        rotations = Rotations(self._secrets.operations, make, os.environ, int(time.time()), ask=ask)
+        try:
+            return (yield from act(rotations))
+        finally:
+            rotations.close()
+
+    def _list_journals(self, rotations: Rotations, name: str | None) -> Flow[list[Journal[RotationRecord]]]:
+        found = yield from rotations.journals()
+        mine = [each for each in found if each.items[0].service == self._service]
+        return [each for each in mine if name is None or name in each.items[0].names]
+
+    def _require_last(self, journals: Sequence[Journal[RotationRecord]], name: str) -> Journal[RotationRecord]:
+        if not journals:
+            raise NotFoundError("no rotation found for this secret", service=self._service, name=name)
+        return journals[-1]
+
+
+def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:
+
+    (rotated,) = journal.items
+    state = describe_state(journal)
+    until = rotated.waits_until if state in ("installed", "draining") else None
+    return RotationInfo(
+        rotated.names[0],
+        rotated.names[1:],
+        rotated.driver,
+        state,
+        datetime.fromtimestamp(journal.begun, UTC),
+        None if until is None else datetime.fromtimestamp(until, UTC),
+    )

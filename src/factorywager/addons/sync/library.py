@@ -1,0 +1,98 @@
+"""`ServiceSync`: the work behind the library's `Sync`, which documents each method."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import TYPE_CHECKING, TypeVar
+
+from ...api.results import SyncChange, SyncPlan
+from ...errors import ArgumentTypeError, FactoryWagerError
+from ...flow import Flow
+from .merging import EntryChange, SyncConsent
+from .remote import SyncRemote
+from .spellings import ProjectNames
+from .syncer import Syncer
+
+if TYPE_CHECKING:
+    from ...api.body import SecretsBody
+    from ...api.forms import Allowed
+
+T = TypeVar("T")
+
+
+class ServiceSync:
+    """The sync of one service with a service in another store."""
+
+    def __init__(
+        self, secrets: SecretsBody, service: str, other: SecretsBody, remote_service: str, prefix: str, owner: str
+    ) -> None:
+        self._secrets = secrets
+        self._service = service
+        self._other = other
+        self._remote_service = remote_service
+        self._prefix = prefix
+        self._owner = owner
+
+    def plan(self, allowed: Allowed) -> Flow[SyncPlan]:
+        consent = _build_consent(allowed)
+
+        def act(syncs: Syncer) -> Flow[SyncPlan]:
+            plan = yield from syncs.plan_for_saving(consent)
+            return _build_plan(plan.changes, plan.seal)
+
+        return self._run(act)
+
+    def apply(self, seal: str | None, allowed: Allowed) -> Flow[SyncPlan]:
+        consent = _build_consent(allowed)
+
+        def act(syncs: Syncer) -> Flow[SyncPlan]:
+            outcome = yield from syncs.apply(consent, seal)
+            if outcome.failure is not None:
+                raise outcome.failure
+            done = {change.name for change in outcome.done}
+            return _build_plan(outcome.plan.changes, outcome.plan.seal, done, outcome.failed)
+
+        return self._run(act)
+
+    def undo(self) -> Flow[dict[str, bool]]:
+        def act(syncs: Syncer) -> Flow[dict[str, bool]]:
+            return {item.name: restored for item, restored in (yield from syncs.undo()).entries}
+
+        return self._run(act)
+
+    def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
+
+        ours, theirs = self._secrets.operations, self._other.operations
+        remote = SyncRemote("", self._owner, theirs.name, self._service, self._remote_service, self._prefix)
+        # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
+        project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
+        syncs = Syncer(ours, theirs, remote, int(time.time()), project)
+        try:
+            return (yield from act(syncs))
+        finally:
+            syncs.close()
+
+
+def _build_consent(allowed: Allowed) -> SyncConsent:
+
+    unknown = allowed.keys() - set(SyncConsent._fields)
+    if unknown:
+        raise ArgumentTypeError(f"unexpected keyword argument {min(unknown)!r}")
+    if any(isinstance(names, str) for names in allowed.values()):
+        raise ArgumentTypeError("Expected a list of names, not a single string")
+    return SyncConsent(**allowed)
+
+
+def _build_plan(
+    changes: Sequence[EntryChange],
+    seal: str,
+    done: Collection[str] = (),
+    failed: Mapping[str, FactoryWagerError] | None = None,
+) -> SyncPlan:
+    found = []
+    for each in changes:
+        if each.held is not None or each.action.value != "none":
+            held = failed[each.name].message if failed and each.name in failed else each.held
+            found.append(SyncChange(each.name, each.action.value, held, each.renamed, each.name in done))
+    return SyncPlan(found, seal)

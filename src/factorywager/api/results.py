@@ -1,0 +1,67 @@
+"""The results of `Rotation` and `Sync`, which their add-ons fill in."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ..model.named_tuple import NamedTuple
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+
+class RotationInfo(NamedTuple):
+    """The state of one rotation.
+
+    Attributes:
+        name: the secret's name.
+        also: other secrets that contain the same value.
+        driver: the driver that updates the target system.
+        state: ``done``, or the step that the rotation has reached.
+        begun: when it started, as a UTC datetime.
+        waits_until: the earliest time at which `Rotation.resume` can continue, or ``None`` if there is no need to wait.
+
+    .. versionadded:: 1.4
+    """
+
+    name: str
+    also: Sequence[str]
+    driver: str
+    state: str
+    begun: datetime
+    waits_until: datetime | None
+
+
+class SyncChange(NamedTuple):
+    """A planned or applied change to one secret.
+
+    Attributes:
+        name: the secret's name.
+        action: ``pull``, ``push``, ``delete-here``, ``delete-there``, ``conflict``, or ``none``.
+        held: why the change is held back, or ``None`` if it is not.
+        renamed: for a deletion, the name of the secret that now has the value.
+        done: whether the change was applied.
+
+    .. versionadded:: 1.4
+    """
+
+    name: str
+    action: str
+    held: str | None
+    renamed: str | None
+    done: bool
+
+
+class SyncPlan(NamedTuple):
+    """The planned or applied changes that bring two stores in sync. It contains no values.
+
+    Attributes:
+        changes: one `SyncChange` for each secret that is out of sync.
+        seal: a fingerprint of the plan. Two plans have the same seal only if nothing changed between them.
+
+    .. versionadded:: 1.4
+    """
+
+    changes: Sequence[SyncChange]
+    seal: str
