@@ -16,9 +16,8 @@ from zlib import crc32
 from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
 from ..model.ref import validate_name
-from ..project.folder_services import find_folder_service, list_folder_services
-from ..project.migrated import notes
-from ..project.migrated.journals import _strip_profile
+from ..project.folder_services import list_folder_services
+from ..project.migrated.journals import find_migrated_service
 from ..project.migrated.notes import FileNote
 from ..records.journal import Journal
 from ..system.files.reading import read_regular_file
@@ -59,9 +58,7 @@ class ProjectServices(NamedTuple):
         """
         if (folder := find_common_folder(paths)) is None:
             return cls()
-        own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.list_paths(one)))
-        earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
-        return cls(earlier or find_folder_service(folder, above=False), _derive_service(folder))
+        return cls(find_migrated_service(folder, journals), _derive_service(folder))
 
     @property
     def proposed(self) -> str | None:

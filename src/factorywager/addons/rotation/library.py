@@ -41,7 +41,6 @@ class ServiceRotations:
         options: Mapping[str, Any] | None,
         ask: Callable[[str], Secret] | None,
     ) -> Flow[RotationInfo]:
-
         here = os.getcwd()
         task = RotationTask(ref, driver, options or {}, here, also, overlap, leaked)
 
@@ -75,7 +74,6 @@ class ServiceRotations:
 
     def _run_locked(self, act: Callable[[Rotations], Flow[T]], ask: Callable[[str], Secret] | None = None) -> Flow[T]:
         """Act under the lock of the store's rotations, and release it."""
-
         rotations = Rotations(self._secrets.operations, make, os.environ, int(time.time()), ask=ask)
         try:
             return (yield from act(rotations))
@@ -94,7 +92,6 @@ class ServiceRotations:
 
 
 def _build_info(journal: Journal[RotationRecord]) -> RotationInfo:
-
     (rotated,) = journal.items
     state = describe_state(journal)
     until = rotated.waits_until if state in ("installed", "draining") else None

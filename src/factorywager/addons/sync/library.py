@@ -62,7 +62,6 @@ class ServiceSync:
         return self._run(act)
 
     def _run(self, act: Callable[[Syncer], Flow[T]]) -> Flow[T]:
-
         ours, theirs = self._secrets.operations, self._other.operations
         remote = SyncRemote("", self._owner, theirs.name, self._service, self._remote_service, self._prefix)
         # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
@@ -75,7 +74,6 @@ class ServiceSync:
 
 
 def _build_consent(allowed: Allowed) -> SyncConsent:
-
     unknown = allowed.keys() - set(SyncConsent._fields)
     if unknown:
         raise ArgumentTypeError(f"unexpected keyword argument {min(unknown)!r}")

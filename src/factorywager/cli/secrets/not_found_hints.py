@@ -79,19 +79,12 @@ def format_service_hint(own: str) -> str:
 
 
 def _find_migrated_service(session: Session) -> str | None:
-    import time
-
-    from ...migration.migrations import Migrator
-    from ...migration.project_services import ProjectServices
+    from ...project.migrated.journals import find_migrated_service, read_journals
 
     operations = session.operations.internally("migrations")
     operations.interactive = False
-    migrations = Migrator(operations, session.open_store, int(time.time()))
-    try:
-        file = os.path.join(os.path.realpath(get_current_directory()), ".env")
-        earlier = ProjectServices.of([file], session.run(migrations.list_journals())).earlier
-    finally:
-        migrations.close()
+    folder = os.path.realpath(get_current_directory())
+    earlier = find_migrated_service(folder, session.run(read_journals(operations)))
     return None if earlier == DEFAULT_SERVICE else earlier
 
 

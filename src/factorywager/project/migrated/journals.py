@@ -5,19 +5,32 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
+from ...records.reader import JournalReader
+from ...stores.abilities import Lasting
 from ..dotenv.file_names import parse_profile
+from ..folder_services import find_folder_service
 from . import notes
 
 if TYPE_CHECKING:
     from ...flow import Flow
+    from ...operations import Operations
     from ...records.journal import Journal
-    from ...records.reader import JournalReader
     from .notes import FileNote
 
 BATCH_NAME: Final = "batch"  # `FileNote.batch`
 MOVED_NAME: Final = "moved"  # `FileNote.moved`
+
+
+def read_journals(operations: Operations) -> Flow[list[Journal[FileNote]]]:
+    """Return the migrations into a store that can be undone or are interrupted, the earliest first."""
+    store = yield from operations.serving(operations.terms())
+    if not (isinstance(store, Lasting) and store.lasting):
+        return []
+    with closing(JournalReader.of(operations, notes.MIGRATIONS)) as records:
+        return (yield from complete_journals(records, (yield from records.journals())))
 
 
 def complete_journals(
@@ -59,6 +72,13 @@ def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[F
         for file in journal.items
     )
     return journal._replace(items=tuple(items))
+
+
+def find_migrated_service(folder: str, journals: Sequence[Journal[FileNote]]) -> str | None:
+    """Return the service of the latest migration of files in a folder, else the one on record for that folder."""
+    own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.list_paths(one)))
+    earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
+    return earlier or find_folder_service(folder, above=False)
 
 
 def _strip_profile(journal: Journal[FileNote]) -> str:

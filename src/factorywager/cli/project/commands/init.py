@@ -11,7 +11,6 @@ To move the secrets out of an existing `.env` file and keep your dotenv loader, 
 from __future__ import annotations
 
 import os
-import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
@@ -128,16 +127,12 @@ def _find_legacy_names(session: Session, service: str, variables: Iterable[str])
 
 def _propose_service(session: Session, directory: str) -> str | None:
     """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
-    from ....migration.migrations import Migrator
     from ....migration.project_services import ProjectServices
+    from ....project.migrated.journals import read_journals
 
     file = os.path.join(directory, ".env")
     try:
-        migrations = Migrator(session.operations, session.open_store, int(time.time()))
-        try:
-            return ProjectServices.of([file], session.run(migrations.list_journals())).proposed
-        finally:
-            migrations.close()
+        return ProjectServices.of([file], session.run(read_journals(session.operations))).proposed
     except StoreError:
         return ProjectServices.of([file], ()).proposed
 
