@@ -1,1 +1,1 @@
-"""The current project of a command (`current`), and the commands that check or edit its manifest."""
+"""The current project of a command (`current`), and the commands that explain, edit or trust its manifest."""

@@ -1,1 +1,1 @@
-"""The `import`, `migrate` and `adopt` commands, with their prompts and reports."""
+"""The `import`, `migrate` and `adopt` commands, and `init`, `setup` and `check`, which reuse parts of an import."""

@@ -62,7 +62,7 @@ def plan_manifest(
     if project is None:
         if not options.declare:
             return ManifestPlan()
-        from ...cli.project.commands.init import describe_written_manifest, draft_manifest
+        from .init import describe_written_manifest, draft_manifest
 
         entries = {each.found.key: Ref(destination.base, each.name) for each in chosen}
         sources = list_sources(chosen)
@@ -118,7 +118,7 @@ def write_initial_manifest(
     """
     if not options.declare or destination.project is not None:
         return ()
-    from ...cli.project.commands.init import describe_written_manifest, draft_manifest
+    from .init import describe_written_manifest, draft_manifest
 
     draft = draft_manifest(session, options, destination.folder)
     if draft.declarations:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, TypedDict
+from typing import Annotated, Literal, TypedDict, get_args
 
 from ...cli.documents import Writer
-from ...cli.schemas import Moment, Schema
+from ...cli.schemas import DryRun, Moment, Schema, Status
 
 
 class MigratedFile(TypedDict):
@@ -184,3 +184,86 @@ class Adoptions(TypedDict):
     dry_run: bool
     entries: list[Adopted]
     left: list[NotAdopted]
+
+
+class Proposed(TypedDict):
+    """One variable that `init` declared."""
+
+    name: str
+    type: Annotated[object, Schema(description="the type as written in the manifest: a name or a table")]
+    secret: bool
+    required: bool
+    found: Annotated[list[str], Schema(description="files and lines where the variable was found")]
+
+
+class Initialized(TypedDict):
+    schema_version: Literal[1]
+    path: str
+    project: str
+    service: str
+    variables: list[Proposed]
+    dry_run: DryRun
+
+
+class Tried(TypedDict):
+    """A source that was asked and had no value."""
+
+    source: str
+    why: str
+
+
+class VariableChecked(TypedDict):
+    """One variable, without its value."""
+
+    name: str
+    status: Annotated[str, Schema(enum=list(get_args(Status)))]
+    source: Annotated[str | None, Schema(description="the source that provided the value")]
+    tried: list[Tried]
+    problem: str | None
+    due: Annotated[
+        str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")
+    ]
+    declared: Annotated[
+        list[str], Schema(description="file, line and column of each declaration, lowest precedence first")
+    ]
+
+
+class UndeclaredVariable(TypedDict):
+    """A variable that programs read and no file declares."""
+
+    name: str
+    places: list[str]
+
+
+class UnusedVariable(TypedDict):
+    """A variable that is declared and not read."""
+
+    name: str
+    place: str
+
+
+class Checked(TypedDict):
+    schema_version: Literal[1]
+    project: str
+    profiles: list[str]
+    variables: Annotated[list[VariableChecked] | None, Schema(description="null with --offline")]
+    groups: Annotated[list[str], Schema(description="a message for each group whose rule is not met")]
+    differs_from_team: Annotated[list[str], Schema(description="variables whose value differs from the team file")]
+    warnings: Annotated[list[str], Schema(description="warnings about the project's imported dotenv files")]
+    undeclared: Annotated[list[UndeclaredVariable] | None, Schema(description="null without --code")]
+    unused: Annotated[list[UnusedVariable] | None, Schema(description="null without --code")]
+
+
+class ValueStored(TypedDict):
+    """One value that `setup` stored."""
+
+    name: str
+    place: str
+
+
+class SetUp(TypedDict):
+    schema_version: Literal[1]
+    stored: list[ValueStored]
+    left_out: list[str]
+    example_only: Annotated[list[str], Schema(description="variables that an example file has and your own lacks")]
+    dry_run: DryRun

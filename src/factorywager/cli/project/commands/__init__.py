@@ -1,1 +1,1 @@
-"""The `init`, `add`, `check`, `setup`, `explain`, `allow`, `deny` and `schema` commands."""
+"""The `add`, `explain`, `allow`, `deny` and `schema` commands."""

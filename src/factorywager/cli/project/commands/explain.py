@@ -21,7 +21,7 @@ from ...results import Result
 from ...session import Session
 from ...times import format_iso, format_iso_seconds
 from .. import current
-from .check import describe_due_dates
+from ..due_dates import describe_due_dates
 
 if TYPE_CHECKING:
     from ....middleware.audit.format.event import AuditEvent

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
-from ....project.team_file import MANUAL_SETUP_HINT, find_in_team_file
-from ....stores.team.file import FILE, STORE
-from ...team.team import TeamOperations
-from .. import current
+from ...cli.project import current
+from ...cli.team.team import TeamOperations
+from ...errors import FactoryWagerError
+from ...project.team_file import MANUAL_SETUP_HINT, find_in_team_file
+from ...stores.team.file import FILE, STORE
 
 if TYPE_CHECKING:
-    from ...session import Session
+    from ...cli.session import Session
 
 
 def suggest_team_file(session: Session, missing: Sequence[str]) -> str | None:

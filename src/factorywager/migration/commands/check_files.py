@@ -7,14 +7,14 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....errors import ConflictError
-from ....migration.importing.dotenv_warnings import find_dotenv_warnings
-from ....project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+from ...errors import ConflictError
+from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery
+from ..importing.dotenv_warnings import find_dotenv_warnings
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ....project.outcome import ValueOutcome
-    from ....project.resolver import Resolver
+    from ...flow import Flow
+    from ...project.outcome import ValueOutcome
+    from ...project.resolver import Resolver
 
 _VARIABLE: Final = r"\b[A-Z][A-Z0-9_]{2,}\b"
 

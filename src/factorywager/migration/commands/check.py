@@ -18,24 +18,25 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ....model.plurals import format_count
-from ....model.ref import escape_text
-from ....project.requirement import describe_problem, describe_search, format_profile_command
-from ...options import ScopedOptions, flag
-from ...output import adapt_program_name
-from ...results import Result, Table
-from ...session import Session
-from ...terminal.progress import make_scan_progress
-from .. import current
+from ...cli.options import ScopedOptions, flag
+from ...cli.output import adapt_program_name
+from ...cli.project import current
+from ...cli.project.due_dates import describe_due_dates
+from ...cli.results import Result, Table
+from ...cli.session import Session
+from ...cli.terminal.progress import make_scan_progress
+from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...model.plurals import format_count
+from ...model.ref import escape_text
+from ...project.requirement import describe_problem, describe_search, format_profile_command
 from .annotations import Annotation, annotate_manifest_problems, is_github_actions
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ....project.manifest.compiled import Manifest
-    from ....project.needs.usage import LocatedRead, UndeclaredUse, UsageComparison
-    from ....project.outcome import ValueOutcome
+    from ...project.manifest.compiled import Manifest
+    from ...project.needs.usage import LocatedRead, UndeclaredUse, UsageComparison
+    from ...project.outcome import ValueOutcome
     from .documents import Checked, VariableChecked
 
 _FAILING_STATUSES: Final = (
@@ -81,7 +82,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     failure: FactoryWagerError | None = None
     obstacle: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
     if not options.offline:
-        from ....project.outcome import wipe_outcomes
+        from ...project.outcome import wipe_outcomes
 
         outcomes = session.run(current.resolver(session).predict_run(names))
         try:
@@ -126,7 +127,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
-    from ....project.outcome import wipe_outcomes
+    from ...project.outcome import wipe_outcomes
     from .check_files import try_delivery
 
     count = 0
@@ -152,21 +153,6 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
     return count, None
 
 
-def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
-    """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
-    from ....project.manifest.policy import has_policy
-
-    if not any(has_policy(each.declaration) for each in outcomes.values()):
-        return {}
-    from datetime import UTC, datetime
-
-    now = datetime.now(UTC)
-    return {
-        name: each.describe(now)
-        for name, each in session.run(current.resolver(session).find_due_dates(outcomes)).items()
-    }
-
-
 def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
     """Warnings for required secrets that are empty, which is how GitHub passes one that does not exist."""
     return [
@@ -185,7 +171,7 @@ def _list_names_to_check(session: Session, options: Options) -> list[str]:
     manifest = current.project(session).manifest
     if options.scope is None:
         return list(manifest.declarations)
-    from ....project.delivery import list_deliverable
+    from ...project.delivery import list_deliverable
 
     reached = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
     return [name for name in manifest.declarations if name in reached]
@@ -205,7 +191,7 @@ def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> Fac
 
 
 def _compare_with_code(session: Session) -> UsageComparison:
-    from ....project.needs.usage import compare_with_code
+    from ...project.needs.usage import compare_with_code
 
     project = current.project(session)
     with make_scan_progress(session.output) as progress:
@@ -223,9 +209,9 @@ def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> lis
     A setting is in a dotenv file.  Where those are missing, as in CI, only a name that suggests a secret is none.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
     """
-    from ....detection.names import classify_name
-    from ....project.dotenv.layout import DotenvLayout
-    from ....system.repositories import find_worktree_root
+    from ...detection.names import classify_name
+    from ...project.dotenv.layout import DotenvLayout
+    from ...system.repositories import find_worktree_root
 
     layouts = [DotenvLayout(table, find_worktree_root(root) or root) for table in manifest.dotenvs]
     files = [file for layout in layouts for file in (*layout.files, *layout.examples)]

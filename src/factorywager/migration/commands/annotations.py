@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ....model.named_tuple import NamedTuple
+from ...model.named_tuple import NamedTuple
 
 _LOCATION: Final = re.compile(r"(.+?):([0-9]+)(?::([0-9]+))?")
 _PROBLEM: Final = re.compile(r"(?m)^ *(\S.*?:[0-9]+:[0-9]+): (.+)$")

@@ -14,31 +14,31 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import FactoryWagerError, StoreError
-from ....flow import Deadline
-from ....model.settings import DEFAULT_SERVICE
-from ....model.shell import quote_argument
-from ....project.dotenv.file_names import is_dotenv_name
-from ....project.manifest_file import ManifestChange
-from ....project.needs.discovery import discover_variables
-from ....project.needs.initial import (
+from ...cli.options import DryRunOptions, ProjectOptions, repeated
+from ...cli.project import current
+from ...cli.results import Result, Table
+from ...cli.session import Session
+from ...cli.terminal.progress import make_scan_progress
+from ...errors import FactoryWagerError, StoreError
+from ...flow import Deadline
+from ...model.settings import DEFAULT_SERVICE
+from ...model.shell import quote_argument
+from ...project.dotenv.file_names import is_dotenv_name
+from ...project.manifest_file import ManifestChange
+from ...project.needs.discovery import discover_variables
+from ...project.needs.initial import (
     InitialManifest,
     build_initial_manifest,
     name_subproject_service,
     reject_existing_manifest,
 )
-from ...options import DryRunOptions, ProjectOptions, repeated
-from ...results import Result, Table
-from ...session import Session
-from ...terminal.progress import make_scan_progress
-from .. import current
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ....model import Ref
-    from ....project.needs.declaration_drafts import DeclarationDrafts
-    from ....project.value_files import ValueFile
+    from ...model import Ref
+    from ...project.needs.declaration_drafts import DeclarationDrafts
+    from ...project.value_files import ValueFile
     from .documents import Initialized
 
 
@@ -116,7 +116,7 @@ def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:
 
 def _find_legacy_names(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
     """The entries that have names of version 1.3.8, as far as they can be found without a prompt."""
-    from ....project.legacy_names import find_legacy_names
+    from ...project.legacy_names import find_legacy_names
 
     operations = session.operations.internally("names")
     operations.interactive = False
@@ -127,8 +127,8 @@ def _find_legacy_names(session: Session, service: str, variables: Iterable[str])
 
 def _propose_service(session: Session, directory: str) -> str | None:
     """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
-    from ....migration.project_services import ProjectServices
-    from ....project.migrated.journals import read_journals
+    from ...project.migrated.journals import read_journals
+    from ..project_services import ProjectServices
 
     file = os.path.join(directory, ".env")
     try:

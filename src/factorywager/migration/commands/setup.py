@@ -18,25 +18,25 @@ import re
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final, cast
 
-from ....errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
-from ....model.shell import quote_argument
-from ....operations import checked
-from ....project.kinds.registry import describe_type
-from ....project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from ....project.requirement import describe_place, format_profile_command
-from ...options import DryRunOptions, ReadingOptions, flag, remaining
-from ...results import Result
-from ...secrets.declaration_rules import find_value_problem
-from ...session import Session
-from ...terminal.secret_input import read_secret
-from .. import current
+from ...cli.options import DryRunOptions, ReadingOptions, flag, remaining
+from ...cli.project import current
+from ...cli.results import Result
+from ...cli.secrets.declaration_rules import find_value_problem
+from ...cli.session import Session
+from ...cli.terminal.secret_input import read_secret
+from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
+from ...model.shell import quote_argument
+from ...operations import checked
+from ...project.kinds.registry import describe_type
+from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from ...project.requirement import describe_place, format_profile_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from ....model import Secret
-    from ....project.manifest.compiled import Declaration
-    from ....project.resolver import Resolver
+    from ...model import Secret
+    from ...project.manifest.compiled import Declaration
+    from ...project.resolver import Resolver
     from .documents import SetUp
 
 _MAX_ATTEMPTS: Final = 3
@@ -286,7 +286,7 @@ class _Setup:
         prompts = self._session.prompts
         question = f"Value for {declaration.variable}"
         if not declaration.secret:
-            from ....model import Secret
+            from ...model import Secret
 
             return Secret(prompts.line(question))
         return prompts.new_secret(question) if _PASSWORD_NAME.search(declaration.variable) else prompts.secret(question)

@@ -1,0 +1,28 @@
+"""The due dates of a project's values, as `check` and `explain` show them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from . import current
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...project.outcome import ValueOutcome
+    from ..session import Session
+
+
+def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
+    """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
+    from ...project.manifest.policy import has_policy
+
+    if not any(has_policy(each.declaration) for each in outcomes.values()):
+        return {}
+    from datetime import UTC, datetime
+
+    now = datetime.now(UTC)
+    return {
+        name: each.describe(now)
+        for name, each in session.run(current.resolver(session).find_due_dates(outcomes)).items()
+    }
