@@ -13,8 +13,8 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any
 
 from ...errors import FactoryWagerError
+from ...running.broker_status import STATUS_TARGET
 from .proxy import Broker
-from .status_client import STATUS_TARGET
 
 if TYPE_CHECKING:
     from .exchange import ClientRequest

@@ -28,7 +28,7 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
     """
     from ...project.manifest.compiled import Manifest
     from ...running.broker_client import parse_server
-    from ..broker.status_client import fetch_status
+    from ...running.broker_status import fetch_status
 
     server = parse_server(places[0])
     host, _, port = server.partition(":")

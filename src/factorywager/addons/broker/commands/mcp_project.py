@@ -18,9 +18,9 @@ from ....model.shell import quote_argument
 from ....project.delivery import check_declared
 from ....project.manifest.compiled import Manifest
 from ....project.outcome import ValueStatus, wipe_outcomes
+from ....running.broker_status import fetch_status
 from ....running.environment import looks_secret, read_own_environment
 from ....system.processes import IMPORT_PATH, python_argv
-from ..status_client import fetch_status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Ask the broker that this process runs behind for its status; `status.py` is the other end."""
+"""Ask the broker that this process runs behind for its status; `addons.broker.status` is the other end."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from base64 import b64encode
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from ...errors import UnavailableError
+from ..errors import UnavailableError
 
 STATUS_TARGET: Final = "status.broker.invalid:443"  # no server can have this name (RFC 6761, 6.4)
 
