@@ -210,7 +210,7 @@ KINDS = {
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | LABELS | {"migration", "migration.reference_warnings", "records", "records.deletions"},
+        ENTRIES | HISTORY | LABELS | {"cli.secrets.reference_warnings", "records", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],
@@ -223,6 +223,7 @@ ANSWERING = ENTRIES - {"cli.secrets", "cli.secrets.commands"} | {
     "middleware.verbs.reading", "cli.terminal", "cli.terminal.secret_input", "model.partial_values",
     "addons", "addons.integrations", "addons.integrations.commands", "addons.integrations.commands.helper",
     "addons.integrations.helpers", "addons.integrations.helpers.lookup", "system.files",
+    "model.credential_request", "operations.tool_credentials",
 }  # fmt: skip
 
 # What `run` needs beyond a read, until it has become its command.
@@ -230,7 +231,7 @@ RUNNING = READING - {"cli.secrets", "cli.secrets.commands"} | {
     "middleware.verbs.reading", "model.reference", "model.partial_values",
     "cli.project", "cli.project.current", "project", "project.location", "project.sources", "project.sources.bulk",
     "running", "running.commands", "running.commands.run", "running.environment", "running.child_environment",
-    "running.execution", "running.plan", "running.references", "running.resources",
+    "running.execution", "running.options", "running.plan", "running.references", "running.resources",
     "running.recording", "project.delivery_record", "model.digests", "model.wsl",
     # it looks whether a `.env` beside the project's file has other values
     "detection", "detection.credential_patterns", "detection.spelling", "detection.tokens",
@@ -291,7 +292,7 @@ def test_a_helper_imports_what_a_read_does_and_its_own_protocol(env: dict[str, s
         f"from factorywager.blocking import secrets; secrets.set('com.factorywager.helpers', {name!r}, 'x')", **env
     )
     imported = _imported(_command("helper", tool, *words.split()), data, **env)
-    asked = {f"addons.integrations.helpers.{name}" for name in ("request", tool)} | {"addons.integrations.registry"}
+    asked = {f"addons.integrations.helpers.{tool}", "addons.integrations.registry"}
     assert sorted(_own(imported) - ANSWERING) == sorted(asked)
     assert set(_among(imported, DEAR | _others(env) | CACHE | FACADES | LIBRARY | {"datetime"})) <= besides
 
