@@ -1,0 +1,93 @@
+"""The core's commands work in an installation that has no ``addons/``."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import factorywager
+from harness.stores import enter_bus
+
+pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.smoke, pytest.mark.unmeasured]
+
+VALUE = "Zq8vN3xK7pLw2RtY9bHc5MdF"
+DOTENV = f"PORT=3000\nAUTH_SECRET={VALUE}\n"
+PACKAGE = '{"name": "shop", "scripts": {"start": "node -r dotenv/config app.js"}, "dependencies": {"dotenv": "^16"}}'
+
+
+class Core:
+    """Runs Python with every part of the package except the add-ons, in a project's folder."""
+
+    def __init__(self, project: Path, environment: dict[str, str]) -> None:
+        self.project = project
+        self._environment = environment
+
+    def python(self, *arguments: str, typed: str = "") -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [sys.executable, *arguments],
+            cwd=self.project,
+            env=self._environment,
+            input=typed,
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
+
+    def fw(self, *arguments: str, typed: str = "") -> str:
+        done = self.python("-m", "factorywager", *arguments, typed=typed)
+        assert done.returncode == 0, done.stderr
+        assert "addons" not in done.stderr
+        return done.stdout
+
+
+@pytest.fixture(params=["vault", "secret-service"])
+def core(request: pytest.FixtureRequest, tmp_path: Path) -> Core:
+    package, home, project = tmp_path / "site" / "factorywager", tmp_path / "user", tmp_path / "shop"
+    for folder in (package, home, project):
+        folder.mkdir(parents=True)
+    for part in Path(factorywager.__file__).parent.iterdir():
+        if part.name != "addons":
+            (package / part.name).symlink_to(part)
+    environment = {
+        "PATH": os.environ["PATH"],
+        "HOME": str(home),
+        "PYTHONPATH": str(package.parent),
+        "FACTORYWAGER_STORE": request.param,
+        "FACTORYWAGER_INTERACTIVE": "0",
+    }
+    if request.param == "secret-service":
+        environment["DBUS_SESSION_BUS_ADDRESS"] = enter_bus(request.getfixturevalue).bus.address
+    core = Core(project, environment)
+    assert "No module named 'factorywager.addons'" in core.python("-c", "import factorywager.addons").stderr
+    return core
+
+
+def test_single_secrets_need_no_add_on(core: Core) -> None:
+    service = ("--service", "com.example.optional")
+    core.fw("set", *service, "token", typed=VALUE)
+    assert core.fw("get", *service, "token").strip() == VALUE
+    assert "token" in core.fw("list", *service)
+    core.fw("rename", *service, "token", "key")
+    core.fw("copy", *service, "key", "spare")
+    core.fw("delete", *service, "key")
+    core.fw("purge", *service, "spare", "--yes")
+    assert core.fw("list", *service, "--names") == ""
+
+
+def test_a_project_needs_no_add_on(core: Core) -> None:
+    dotenv = core.project / ".env"
+    dotenv.write_text(DOTENV)
+    (core.project / "package.json").write_text(PACKAGE)
+    core.fw("import", "--yes")
+    assert VALUE not in dotenv.read_text()
+    core.fw("check", "--code")
+    assert "auth-secret" in core.fw("list")
+    assert core.fw("run", "--", "printenv", "AUTH_SECRET") == f"{VALUE}\n"
+    assert core.fw("run", "--mask", "--", "printenv", "AUTH_SECRET") == "[masked:AUTH_SECRET]\n"
+    assert VALUE in core.fw("export", "--secrets")
+    core.fw("import", "--undo")
+    assert dotenv.read_text() == DOTENV
