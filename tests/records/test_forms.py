@@ -81,7 +81,7 @@ def test_a_run_is_written_in_the_latest_form_when_it_gets_on() -> None:
     run(ledger.begin([First("one")], {}, NOW))
     ledger.close()
     ledger = run(records_of(THIRD).open_writer())
-    run(ledger.reach(run(ledger.journals())[0], Stage.DONE))
+    run(ledger.set_stage(run(ledger.journals())[0], Stage.DONE))
     assert run(ledger.journals())[0].items == (Third("one", False),)
     ledger.close()
 

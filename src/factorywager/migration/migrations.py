@@ -355,7 +355,7 @@ class Migrator:
         taken = []
         moved = {(plan.service, name, step.fingerprint) for name, step in plan.moves.items()}
         for journal in self._find_superseded(journals, plan):
-            done = yield from writer.reach((yield from clean_up_drafts(context, writer, journal)), Stage.DONE)
+            done = yield from writer.set_stage((yield from clean_up_drafts(context, writer, journal)), Stage.DONE)
             entries = [(file.service, each) for file in done.items for each in file.entries]
             if all(each.state != "conflict" and (where, each.name, each.hash) in moved for where, each in entries):
                 taken.append(done)

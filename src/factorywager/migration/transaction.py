@@ -335,7 +335,7 @@ def finish(
         for draft in file_drafts[begun:]:
             draft.remove()
         raise
-    journal = yield from writer.reach(journal, Stage.DONE)
+    journal = yield from writer.set_stage(journal, Stage.DONE)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
     return journal
 

@@ -100,7 +100,7 @@ def undo(
     for one in restore_plan.returns:
         if one.merged is not None:
             journal = yield from _record_merge(writer, journal, one, one.merged)
-    journal = yield from writer.reach(journal, Stage.UNDOING)
+    journal = yield from writer.set_stage(journal, Stage.UNDOING)
     context.progress(Progress(MigrationPhase.UNDOING, 1, 1))
     for number, one in enumerate(restore_plan.returns, 1):
         yield from _restore(context, writer, journal, one)

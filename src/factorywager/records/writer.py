@@ -90,7 +90,7 @@ class JournalWriter(Generic[Item]):
         yield from self._put(journal, item_name(journal, number), encode_item(item, self.records.kind.codec))
         return journal._replace(items=(*journal.items[:number], item, *journal.items[number + 1 :]))
 
-    def reach(self, journal: Journal[Item], stage: Stage) -> Flow[Journal[Item]]:
+    def set_stage(self, journal: Journal[Item], stage: Stage) -> Flow[Journal[Item]]:
         """Write down the progress of the run."""
         journal = journal._replace(stage=stage)
         yield from self._put(journal, journal_name(journal), encode_journal(journal, self.records.kind.codec))

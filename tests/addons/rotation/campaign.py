@@ -36,7 +36,7 @@ KILLED = -signal.SIGKILL
 
 # every method after which something has changed on a disk or at the target
 _STEPS = {
-    JournalWriter: ("begin", "save_value", "update_item", "reach", "drop"),
+    JournalWriter: ("begin", "save_value", "update_item", "set_stage", "drop"),
     Operations: ("set_many",),
 }
 _VERBS = ("mint", "install", "revoke")

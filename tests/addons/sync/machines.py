@@ -36,7 +36,7 @@ _PATIENCE = 240.0  # seconds; a cluster may have no leader for a while
 
 # every method after which something has changed on a disk or in a store
 _STEPS = {
-    JournalWriter: ("ensure_vault", "begin", "reach"),
+    JournalWriter: ("ensure_vault", "begin", "set_stage"),
     SyncBase: ("set_place", "write", "write_many"),
     SyncHistory: ("begin",),
     SyncSide: ("own", "change", "change_many", "set_mark"),

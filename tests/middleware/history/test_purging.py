@@ -48,7 +48,7 @@ def begin(secrets: Secrets) -> Begin:
         records = JournalReader.of(secrets.operations, raw)
         ledger = run(records.open_writer())
         journal = run(ledger.begin([item], {"old/0": Secret(kept)}, NOW))
-        run(ledger.reach(journal, stage))
+        run(ledger.set_stage(journal, stage))
         ledger.close()
         records.close()
 

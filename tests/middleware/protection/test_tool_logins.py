@@ -54,7 +54,7 @@ def record_released_run(shop: Shop, tool: str, text: str) -> None:
     with shop.open_store() as store, closing(JournalReader.of(Operations(store), INTEGRATIONS)) as records:
         with closing(run(records.open_writer())) as ledger:
             journal = run(ledger.begin([item], {"0/before": Secret(text), "0/after": Secret("{}")}, int(time.time())))
-            run(ledger.reach(journal, Stage.DONE))
+            run(ledger.set_stage(journal, Stage.DONE))
 
 
 def protect_login(shop: Shop, name: str, service: str = HELPERS) -> None:

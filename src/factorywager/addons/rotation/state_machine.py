@@ -99,7 +99,7 @@ class RotationMachine:
         yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
             raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
-        self.journal = yield from self._ledger.reach(self.journal, Stage.DONE)
+        self.journal = yield from self._ledger.set_stage(self.journal, Stage.DONE)
         self.is_open = False
         yield from self._claims.release()
 
@@ -124,7 +124,7 @@ class RotationMachine:
                 self.is_overtaken = True
                 return
             yield from self.check_rollback()
-            self.journal = yield from self._ledger.reach(self.journal, Stage.UNDOING)
+            self.journal = yield from self._ledger.set_stage(self.journal, Stage.UNDOING)
         is_asked = facts.mints and not facts.by_hand and not facts.at_once
         if new is None and is_asked:  # the target may have made it, and its answer was lost
             with suppress(ConflictError, AccessDeniedError):
@@ -237,7 +237,7 @@ class RotationMachine:
                     return
                 if not (yield from self._driver.verify(new)):
                     raise
-            self.journal = yield from self._ledger.reach(self.journal, Stage.ACTING)
+            self.journal = yield from self._ledger.set_stage(self.journal, Stage.ACTING)
             what = f"cannot restore the old value on the target: {error.message}"
             raise self._error(
                 ConflictError, what, f"run {self._resume_command} to finish the rotation with the new value"

@@ -146,7 +146,7 @@ class PlanExecutor:
                 yield from self._record(some, ended, done, failed)
                 if failure is not None:
                     return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
-        yield from self._ledger.reach(journal, Stage.DONE)
+        yield from self._ledger.set_stage(journal, Stage.DONE)
         return SyncOutcome(plan, done, failed, None)
 
     def _record(

@@ -162,7 +162,7 @@ class Syncer:
                         "the last `fw sync undo` was interrupted", hint="run `fw sync undo` again to finish it"
                     )
                 if journal.unfinished:  # what it did not do is planned again
-                    yield from ledger.reach(journal, Stage.DONE)
+                    yield from ledger.set_stage(journal, Stage.DONE)
             base = SyncBase(ledger.records, self.pairing.key)
             plan, look = yield from self._plan(ledger.fingerprints, base, consent)
             if seal is not None and seal != plan.seal:
@@ -203,7 +203,7 @@ class Syncer:
             attempt.end()
             _require_undoable(latest, vain)
             assert latest is not None
-            journal = yield from ledger.reach(latest, Stage.UNDOING)
+            journal = yield from ledger.set_stage(latest, Stage.UNDOING)
             base = SyncBase(ledger.records, self.pairing.key)
             sides = self._sides(ledger.fingerprints)
             look = yield from self._compare(base, *sides, journal.items)
@@ -212,7 +212,7 @@ class Syncer:
                 forget_copy(sides[0].store, sides[0].ref(item.name))
             outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
             if failure is not None:  # the run can be undone again, and keeps no other from beginning
-                yield from ledger.reach(journal, Stage.DONE)
+                yield from ledger.set_stage(journal, Stage.DONE)
                 raise failure
             yield from _end(look.course)
             yield from ledger.drop(journal)

@@ -293,7 +293,7 @@ class Integrations:
                     except PlatformError as error:
                         error.hint = "; ".join(warnings) or error.hint  # the likely cause
                         raise
-                yield from ledger.reach(journal, Stage.DONE)
+                yield from ledger.set_stage(journal, Stage.DONE)
                 return asked
             except (Exception, KeyboardInterrupt):
                 if journal is not None:
@@ -330,7 +330,7 @@ class Integrations:
                     _restore_files(list_changes(present, rebuilt))
                     yield from ledger.drop(journal)
                 else:  # this change completes it, and `--undo` reverts both
-                    yield from ledger.reach(journal, Stage.DONE)
+                    yield from ledger.set_stage(journal, Stage.DONE)
         finally:
             self._close(ledger)
 
