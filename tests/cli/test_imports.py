@@ -210,7 +210,10 @@ KINDS = {
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],
-        ENTRIES | HISTORY | LABELS | {"cli.secrets.reference_warnings", "records", "records.deletions"},
+        ENTRIES
+        | HISTORY
+        | LABELS
+        | {"cli.secrets.reference_warnings", "model.plurals", "records", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],

@@ -1,8 +1,16 @@
-"""Counts in messages."""
+"""Counts and shortened lists in messages."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 
 def format_count(number: int, noun: str) -> str:
     """Return a number with its regular noun: ``1 secret``, ``1,200 secrets``."""
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def join_first(names: Sequence[str], limit: int) -> str:
+    """Return the first `limit` names, and count the others: ``A, B and 3 more``."""
+    more = len(names) - limit
+    return ", ".join(names[:limit]) + (f" and {more:,} more" if more > 0 else "")

@@ -17,6 +17,7 @@ from ...flow.blocking import run
 from ...model import Ref
 from ...model.home import user_home
 from ...model.operation import Verb
+from ...model.plurals import format_count
 from ...model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
 from ...model.secret import is_protected
 from ...project.folder_services import list_folder_services
@@ -72,7 +73,7 @@ class BackupCollector:
                 self.lost.append(f"{whole.ref} cannot be read")
                 continue
             if whole.lost:
-                self.lost.append(f"{whole.lost} previous version{'s' * (whole.lost > 1)} of {whole.ref} cannot be read")
+                self.lost.append(f"{format_count(whole.lost, 'previous version')} of {whole.ref} cannot be read")
             if is_user_entry(whole.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ...middleware.audit.format.record import draft_record
 from ...model import Ref
 from ...model.home import default_home
+from ...model.plurals import format_count
 
 if TYPE_CHECKING:
     from ...middleware.audit.log import AuditLog
@@ -44,7 +45,7 @@ class UseRecorder:
             return
         drafts = []
         for (entry, server), count in counts.items():
-            requests = f"{server}, {count:,} request{'' if count == 1 else 's'}"
+            requests = f"{server}, {format_count(count, 'request')}"
             members = {"who": log.who, "store": self._store, "end": "ok", "by": "run"}
             of = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
             drafts.append(draft_record("use", members, of))

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
+from ...model.plurals import format_count
 from ...system.system_cas import list_distribution_bundles
 from ..broker.hosts import format_host_command
 from ..broker.network_sockets import MAX_PORTS, NetworkSockets
@@ -65,7 +66,7 @@ def summarize_network(sockets: NetworkSockets, *, suggests_rules: bool = True) -
         command = format_host_command(server) if suggests_rules else ""
         warnings.append(f"the sandbox blocked {server}" + (f"; to allow it, run: {command}" if command else ""))
     if (count := len(report["blocked"]) - _MAX_SHOWN) > 0:
-        more = f"{'over ' if report['more'] else ''}{count} more host{'s' if count > 1 else ''}"
+        more = f"{'over ' if report['more'] else ''}{format_count(count, 'more host')}"
         warnings.append(f"the sandbox blocked {more}; run `fw rule list` to see them")
     warnings += [
         f"localhost:{port} was not forwarded: the port was in use in the sandbox, or `hosts` has more than "

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from ...model import Ref
+from ...model.plurals import format_count
 
 if TYPE_CHECKING:
     from .finding import Finding
@@ -153,7 +154,7 @@ def _describe_value_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
         "previous version", "previous versions", [each for each in entries if each.get("replaced")]
     )
     if earlier := scanned.get("earlier"):
-        yield f"previous versions of {earlier:,} {'secret' if earlier == 1 else 'secrets'}"
+        yield f"previous versions of {format_count(earlier, 'secret')}"
 
 
 def _describe_path_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:

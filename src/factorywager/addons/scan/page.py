@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
+from ...model.plurals import format_count, join_first
 from .document import append_gaps, describe_entry, describe_places, describe_reason
 
 _MAX_PLACES: Final = 8  # of one entry that are listed; the JSON has all
@@ -64,8 +65,7 @@ def verdict(proof: Mapping[str, Any]) -> str:
 def project(proof: Mapping[str, Any]) -> str:
     """The names of the folders that were searched: ``shop`` for ``/home/ada/shop``."""
     names = [os.path.basename(path) or path for path in proof["paths"]]  # of a report, not of a file
-    more = len(names) - _MAX_NAMED
-    return ", ".join(names[:_MAX_NAMED]) + (f" and {more} more" if more > 0 else "")
+    return join_first(names, _MAX_NAMED)
 
 
 def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
@@ -107,7 +107,7 @@ def _scope_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     yield from _option_lines(proof.get("plan", {}))
     for each in scanned.get("excluded", ()):
         yield _line("item", "EXCLUDED by ", ForeignText(each["by"]), f": {_files(each)}")
-    values = "1 value" if searched["values"] == 1 else f"{searched['values']:,} values"
+    values = format_count(searched["values"], "value")
     yield _line("line", f"Searched for {values} from the {proof['store']} store, in all supported encodings, in:")
     for path in proof["paths"]:
         yield _line("item", ForeignText(path))
@@ -117,9 +117,7 @@ def _scope_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     yield _line("line", f"Searched {places} ({searched['bytes'] / 1e6:,.1f} MB in {scanned['seconds']:.1f} s)")
     yield from _entry_lines(proof)
     for why, number in Counter(each["why"] for each in scanned["passed_over"]).most_common():
-        yield _line(
-            "line", f"Skipped {number:,} {'path' if number == 1 else 'paths'} (", ForeignText(describe_reason(why)), ")"
-        )
+        yield _line("line", f"Skipped {format_count(number, 'path')} (", ForeignText(describe_reason(why)), ")")
         for each in _truncate([each for each in scanned["passed_over"] if each["why"] == why]):
             yield _line("item", each if isinstance(each, str) else ForeignText(each["path"]))
 
@@ -135,9 +133,7 @@ def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
             yield _line("item", f"NOT searched for: {what}", _entry(each), f" ({describe_reason(each['why'])})")
     others = (each["why"] for each in left_out if not each["why"].startswith(_NAMED_ENTRIES))
     for why, number in Counter(others).items():
-        yield _line(
-            "item", f"not searched for: {number:,} {'secret' if number == 1 else 'secrets'} ({describe_reason(why)})"
-        )
+        yield _line("item", f"not searched for: {format_count(number, 'secret')} ({describe_reason(why)})")
     if earlier := proof["scan"].get("earlier"):  # a report from before version 1.4 has none
         yield _line("item", f"not searched for: previous versions of {earlier:,} of these secrets")
     if proof.get("entries"):

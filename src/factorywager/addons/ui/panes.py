@@ -7,10 +7,11 @@ from typing import Final
 
 from ...cli.times import format_age, format_local
 from ...model import Ref
+from ...model.plurals import format_count
 from ...model.ref import describe_store, escape_text
 from ..diagnostics.overview.details import EntryDetails
 from ..diagnostics.overview.overview import Overview
-from ..diagnostics.overview.summary import describe_outcome, format_secret_count, list_unchecked
+from ..diagnostics.overview.summary import describe_outcome, list_unchecked
 from ..diagnostics.overview.usage import CHART_DAYS, EntryUsage
 from .actions import split_fix
 from .rows import MARKS, StyledText, Tone, render_date, wrap_text
@@ -25,7 +26,7 @@ def render_summary(overview: Overview, width: int = 78) -> list[StyledText]:
     state: StyledText = (describe_outcome(overview), Tone.SOON if overview.has_problems else Tone.GOOD)
     if overview.is_partial and not overview.has_problems:
         state = ("Loading…", Tone.QUIET)
-    where = format_secret_count(len(overview.entries)) + ("" if overview.origins else f" in {overview.store}")
+    where = format_count(len(overview.entries), "secret") + ("" if overview.origins else f" in {overview.store}")
     project, rest = escape_text(overview.project), [(where, Tone.PLAIN), (" · ", Tone.QUIET), state]
     if not project:
         return rest

@@ -10,6 +10,7 @@ from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError, NotFoundError
 from ...middleware import NOT_FOUND
 from ...model import Ref
+from ...model.plurals import format_count
 from ...model.ref import entry_name, format_list_hint, format_ref_arguments
 from ...model.reference import format_reference
 from ...model.shell import quote_argument
@@ -136,7 +137,7 @@ def _advise_listing(session: Session, own: Sequence[Ref] | None) -> str:
     count = len({each.name for each in own})
     if not count:
         return f"it has no secrets yet; run `fw set NAME{options}` to store one"
-    return f"run `fw list{options}` to see its {count} secret{'' if count == 1 else 's'}"
+    return f"run `fw list{options}` to see its {format_count(count, 'secret')}"
 
 
 def _suggest_variable(session: Session, ref: Ref, own: Sequence[Ref]) -> str | None:

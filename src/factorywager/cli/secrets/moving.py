@@ -13,6 +13,7 @@ from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.operation import Verb
+from ...model.plurals import format_count
 from ...model.ref import PROTECTION, describe_store
 from ...model.secret import is_protected
 from ...operations import leaks
@@ -106,7 +107,7 @@ def fit_to_store(source_entry: SourceEntry, operations: Operations) -> Flow[tupl
     readable = [each for each in source_entry.former if not is_protected(each.value)]
     kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
     if gone := len(source_entry.former) - len(kept):
-        lost.append(f"{gone} previous version{'' if gone == 1 else 's'}")
+        lost.append(format_count(gone, "previous version"))
         source_entry = source_entry._replace(former=kept)
     if source_entry.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
         lost.append("the expiry date")

@@ -11,6 +11,7 @@ from typing import Final, TypeVar
 from ...errors import AuthenticationError, LockedError, PlatformError
 from ...flow.request import pause_deadlines
 from ...model import Secret
+from ...model.plurals import join_first
 from ...model.ref import HELPERS, escape_text
 from ...model.settings import has_display
 from ...system.pinentry import Pinentry, list_pinentries
@@ -33,10 +34,8 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
         command: the program that gets the secrets, with its arguments. The default is the name of this program.
     """
     program = " ".join(command) or os.path.basename(sys.argv[0] if sys.argv else "") or "python"
-    labels = (_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names[:_MAX_NAMES])
-    wanted = ", ".join(labels) or "the key of your protected secrets"
-    if len(names) > _MAX_NAMES:
-        wanted += f" and {len(names) - _MAX_NAMES} more"
+    labels = [_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names]
+    wanted = join_first(labels, _MAX_NAMES) or "the key of your protected secrets"
     parents = ", ".join(describe_process().get("parents", ()))
     started = f" (started by: {_shorten(parents, 100)})" if parents else ""
     return f"`{_shorten(program, 120)}` in {_shorten(_describe_directory(), 80)} wants {wanted}{started}"

@@ -21,6 +21,7 @@ from ...cli.session import Session
 from ...cli.terminal.progress import make_scan_progress
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
+from ...model.plurals import join_first
 from ...model.settings import DEFAULT_SERVICE
 from ...model.shell import quote_argument
 from ...project.dotenv.file_names import is_dotenv_name
@@ -144,9 +145,7 @@ def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) ->
     unshared = draft.unshared
     if not unshared:
         return text
-    names = ", ".join(unshared[:_MAX_NAMES]) + (
-        f" and {len(unshared) - _MAX_NAMES} more" if len(unshared) > _MAX_NAMES else ""
-    )
+    names = join_first(unshared, _MAX_NAMES)
     return f"{text} Teammates will be asked for {names} unless you add a `default` under [secrets.{unshared[0]}]."
 
 

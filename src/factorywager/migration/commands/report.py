@@ -12,6 +12,7 @@ from ...cli.results import Result, Table
 from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
 from ...formats.document import OTHERS_STAY
+from ...model.plurals import join_first
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
@@ -323,9 +324,7 @@ def _describe_step_kind(step: MigrationStep) -> str:
 
 def list_names(keys: Sequence[str]) -> str:
     """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
-    if len(keys) <= _MAX_NAMES:
-        return ", ".join(keys)
-    return f"{', '.join(keys[:_MAX_NAMES])} and {len(keys) - _MAX_NAMES} more"
+    return join_first(keys, _MAX_NAMES)
 
 
 def _format_names_with(keys: Sequence[str], one: str, many: str) -> str:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from ...cli.results import Result, Table
 from ...cli.times import format_iso_seconds
 from ...errors import NotFoundError
+from ...model.plurals import format_count
 from ...records.journal import Stage
 from ..checkout import find_checkout
 from ..leftover_drafts import list_remaining_drafts
@@ -85,7 +86,7 @@ def build_undo_result(
     notes = [f"{'Would undo' if dry_run else 'Undid'} migration {format_short_id(journal)} from {began}."]
     if resumed:
         count = sum(len(file.entries) for file in journal.items)
-        values = f"{count} value{'' if count == 1 else 's'}"
+        values = format_count(count, "value")
         files = ", ".join(file.title for file in journal.items)
         notes = [
             f"Would resume migration {format_short_id(journal)} of {files} ({values})."

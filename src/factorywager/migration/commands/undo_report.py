@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, cast
 from ...cli.output import STDOUT, adapt_program_name, fit_line
 from ...cli.results import Result
 from ...model import Ref
-from ...model.plurals import format_count
+from ...model.plurals import format_count, join_first
 from ...model.ref import escape_text
 from ...model.shell import quote_argument
 from ...project.location import MANIFEST_NAME
@@ -287,5 +287,4 @@ def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:
 
 def _join(names: Sequence[str]) -> str:
     names = [*dict.fromkeys(names)]
-    more = len(names) - _MAX_NAMES
-    return ", ".join(names) if more <= 1 else f"{', '.join(names[:_MAX_NAMES])} and {more:,} more"
+    return ", ".join(names) if len(names) == _MAX_NAMES + 1 else join_first(names, _MAX_NAMES)  # not "and 1 more"

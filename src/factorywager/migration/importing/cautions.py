@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...model.plurals import join_first
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import find_literal_readers, list_needing_preload
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
@@ -122,10 +123,7 @@ def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
 
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
-    unique = list(dict.fromkeys(names))
-    return ", ".join(unique[:_MAX_NAMES]) + (
-        f" and {len(unique) - _MAX_NAMES} more" if len(unique) > _MAX_NAMES else ""
-    )
+    return join_first(list(dict.fromkeys(names)), _MAX_NAMES)
 
 
 def _list_names(file: DotenvFile, form: str) -> list[str]:

@@ -7,6 +7,7 @@ import ctypes
 from ...errors import FactoryWagerError
 from ...flow import Flow
 from ...model import Info
+from ...model.plurals import format_count
 from ..abilities import Diagnosis
 from . import advapi
 
@@ -17,11 +18,7 @@ def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosi
     try:
         findings.append(Diagnosis("ok", "logon session", (yield from session)))
         count = len((yield from entries))
-        findings.append(
-            Diagnosis(
-                "ok", "contents", f"{count} {'secret' if count == 1 else 'secrets'} stored by FactoryWager or Bun"
-            )
-        )
+        findings.append(Diagnosis("ok", "contents", f"{format_count(count, 'secret')} stored by FactoryWager or Bun"))
         findings.append(
             Diagnosis(
                 "ok", "limits", f"values are limited to {advapi.MAX_BLOB_SIZE:,} bytes; use the vault for longer ones"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ...errors import FactoryWagerError
 from ...flow import Deadline, Flow
+from ...model.plurals import format_count
 from ...system.bus.address import session_bus_addresses
 from ..abilities import Diagnosis
 from ..store import Terms
@@ -57,6 +58,6 @@ def _examine_collections(connection: KeyringConnection, deadline: Deadline) -> F
         Diagnosis(
             "ok",
             "default collection",
-            f"{default} is unlocked, {count} {'secret' if count == 1 else 'secrets'} stored by FactoryWager or Bun",
+            f"{default} is unlocked, {format_count(count, 'secret')} stored by FactoryWager or Bun",
         )
     ]

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import CorruptError, FactoryWagerError, LockedError
 from ...flow import Flow, Work
+from ...model.plurals import format_count
 from ...model.ref import format_ref_arguments
 from ..abilities import Diagnosis
 from ..store import Terms
@@ -44,7 +45,7 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
         findings += damage
         if not damage:
             count = yield from access.read(lambda entries: entries.count(), terms, 0)
-            entries = "1 secret" if count == 1 else f"{count} secrets"
+            entries = format_count(count, "secret")
             findings.append(Diagnosis("ok", "contents", f"{entries}, integrity check passed"))
         findings += yield Work(lambda: _examine_stray_databases(access.home), terms.deadline)
     except LockedError as error:

@@ -26,6 +26,7 @@ from ....cli.session import Session
 from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ....formats.age.plugins import PluginRecipient
 from ....model.home import default_home
+from ....model.plurals import format_count
 from ....stores.provider import is_user_store
 from ....system.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
 from .. import local_backups, retention
@@ -119,13 +120,13 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
                 f"kept {os.path.join(options.file, name)} because it contains secrets that newer backups do not; "
                 f"restore it with `fw vault restore`, or delete it"
             )
-    entries = f"{gathering.entries} {'secret' if gathering.entries == 1 else 'secrets'}"
+    entries = format_count(gathering.entries, "secret")
     notes = [
         f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {place}",
         *gathering.lost,
     ]
     if removed:
-        notes.append(f"removed {len(removed)} older {'backup' if len(removed) == 1 else 'backups'}")
+        notes.append(f"removed {format_count(len(removed), 'older backup')}")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
         notes.append("you also have a vault; run `fw vault backup FILE --store vault` to back it up")
     failure = None

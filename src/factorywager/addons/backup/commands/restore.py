@@ -103,11 +103,9 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     changed = fates[RestoreOutcome.RESTORED] + fates[RestoreOutcome.REPLACED]
     notes = [f"{fates[RestoreOutcome.SAME]} already matched the backup"] if fates[RestoreOutcome.SAME] else []
     if runs := sum(restoring.runs.values()):
-        notes.append(
-            f"also restored the records of {runs} earlier {'run' if runs == 1 else 'runs'} (for resume and undo)"
-        )
+        notes.append(f"also restored the records of {format_count(runs, 'earlier run')} (for resume and undo)")
     notes += _describe_protection(session, restoring)
-    every = f"{len(entries)} {'secret' if len(entries) == 1 else 'secrets'}"
+    every = format_count(len(entries), "secret")
     return Result(
         lambda: document,
         answer=f"{options.tense('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "

@@ -6,7 +6,7 @@ from collections import Counter
 from datetime import timedelta
 from typing import Final
 
-from ....model.plurals import format_count
+from ....model.plurals import format_count, join_first
 from ....project.location import get_current_directory, may_have_project
 from ..attention import AttentionReason
 from .overview import UNUSED_NOT_CHECKED, Overview
@@ -26,7 +26,7 @@ def format_summary(overview: Overview) -> str:
         where = overview.project if is_project else " and ".join(overview.services)
         where += f" (store: {overview.store})" if overview.option else ""
     gaps = ", but the scan was incomplete" if overview.report is not None and overview.report.has_gaps else ""
-    return f"{where}: {format_secret_count(len(overview.entries))}, {describe_outcome(overview)}{gaps}."
+    return f"{where}: {format_count(len(overview.entries), 'secret')}, {describe_outcome(overview)}{gaps}."
 
 
 def describe_outcome(overview: Overview) -> str:
@@ -55,8 +55,7 @@ def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
 
 def describe_missing(overview: Overview) -> list[str]:
     """A note on the required variables that have no value."""
-    more = len(overview.missing) - _MAX_LISTED
-    names = ", ".join(overview.missing[:_MAX_LISTED]) + (f" and {more} more" if more > 0 else "")
+    names = join_first(overview.missing, _MAX_LISTED)
     return [f"Missing: {names}. Run `fw setup{overview.option}` to enter the values."] if names else []
 
 
@@ -84,11 +83,6 @@ def list_unchecked(overview: Overview) -> list[str]:
     return [*unsearched, *overview.failures, *overview.unknown]
 
 
-def format_secret_count(entries: int) -> str:
-    """``1 secret``, ``2 secrets``."""
-    return f"{entries:,} {'secret' if entries == 1 else 'secrets'}"
-
-
 def _describe_no_policy(overview: Overview) -> list[str]:
     """A note on the entries that never become due."""
     entries = sum(each.why is AttentionReason.FREE for each in overview.findings)
@@ -97,7 +91,7 @@ def _describe_no_policy(overview: Overview) -> list[str]:
     how = f"run `fw set NAME --expires 90d{overview.option}` to set one"
     if may_have_project(get_current_directory()):
         how = "set rotate_after under [defaults] in factorywager.toml"
-    return [f"no expiry or rotation date for {format_secret_count(entries)}: {how}"]
+    return [f"no expiry or rotation date for {format_count(entries, 'secret')}: {how}"]
 
 
 def _describe_other_services(overview: Overview) -> list[str]:
@@ -105,13 +99,9 @@ def _describe_other_services(overview: Overview) -> list[str]:
     entries = Counter(overview.elsewhere)
     if overview.is_everywhere or not entries:
         return []
-    named = ", ".join(f"{service} ({number})" for service, number in entries.most_common(_MAX_LISTED))
-    more = len(entries) - _MAX_LISTED
-    also = f" and {more} more" if more > 0 else ""
+    named = join_first([f"{service} ({number})" for service, number in entries.most_common()], _MAX_LISTED)
     everything = f"`fw status --all{overview.option}`"
-    return [
-        f"{format_secret_count(entries.total())} in other services: {named}{also}; run {everything} to include them"
-    ]
+    return [f"{format_count(entries.total(), 'secret')} in other services: {named}; run {everything} to include them"]
 
 
 def _describe_backup_state(overview: Overview) -> list[str]:
@@ -128,6 +118,6 @@ def _describe_backup_state(overview: Overview) -> list[str]:
         return []
     why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
     return [
-        f"{format_secret_count(overview.unsaved)} {why}. Run `fw vault backup FILE{overview.option}` to "
+        f"{format_count(overview.unsaved, 'secret')} {why}. Run `fw vault backup FILE{overview.option}` to "
         "create a backup."
     ]

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from ....errors import FactoryWagerError, PlatformError
 from ....flow import Flow
 from ....model.credential_request import INTEGRATION_TOOLS
+from ....model.plurals import format_count
 from ....system.processes import require_in_path
 from .. import registry
 from .files import find_setting, plan_change, read_text, tool_paths
@@ -74,7 +75,7 @@ def find_integration_problems(
         held = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
         still = "still contains" if len(held) == 1 else "still contain"
         hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
-        found.append((f"{', '.join(held)} {still} {number} plaintext {'secret' if number == 1 else 'secrets'}", hint))
+        found.append((f"{', '.join(held)} {still} {format_count(number, 'plaintext secret')}", hint))
     for path, text in zip(paths, texts, strict=True):
         started = _LEGACY_LAUNCHER.search(text or "")
         if started and not os.path.exists(started[1]):

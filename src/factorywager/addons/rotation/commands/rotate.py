@@ -45,6 +45,7 @@ from ....cli.terminal.secret_input import read_secret
 from ....cli.times import parse_duration_option
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref, standard_names
+from ....model.plurals import format_count
 from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
 from ..drivers import DRIVERS, detect_driver, make
@@ -324,11 +325,7 @@ def _manage_existing(session: Session, options: Options, rotations: Rotations) -
 
         found = [journal for journal in found if journal.unfinished]
         if options.dry_run or not found:
-            note = (
-                f"would resume {len(found)} rotation{'' if len(found) == 1 else 's'}"
-                if found
-                else "no rotations to resume"
-            )
+            note = f"would resume {format_count(len(found), 'rotation')}" if found else "no rotations to resume"
             return build_rotations_result(session, found, note)
         return resume_rotations(session, rotations, found, waits=not options.no_wait, force=options.force)
     if not found:

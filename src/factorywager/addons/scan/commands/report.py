@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ....cli.results import Table
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_manifest, format_command_argument
-from ....model.plurals import format_count
+from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED
 from ....model.shell import quote_argument
 from ....system.files.descriptor import BLOCKED_BY_MACOS
@@ -142,8 +142,7 @@ def list_notes(
     gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
     yield from map(_describe_skipped, gaps[:_MAX_GAPS])
     if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
-        more = f" and {len(blocked) - _MAX_NAMED:,} more" * (len(blocked) > _MAX_NAMED)
-        yield f"not searched: {', '.join(blocked[:_MAX_NAMED])}{more} ({BLOCKED_BY_MACOS})"
+        yield f"not searched: {join_first(blocked, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
 
 
 def warn_of_unsearched(session: Session, report: ScanReport) -> None:
@@ -223,7 +222,7 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
         names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
-        named = ", ".join(names[:_MAX_NAMED]) + f" and {len(names) - _MAX_NAMED:,} more" * (len(names) > _MAX_NAMED)
+        named = join_first(names, _MAX_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
                 f"did not search for {named}: values shorter than {MIN_VALUE_LENGTH} characters match too "

@@ -15,6 +15,7 @@ from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreErr
 from ....middleware.audit import checkpoint_storage, checkpoints, pruning
 from ....middleware.audit.switching import read_seed
 from ....middleware.audit.verifying import accept, verify
+from ....model.plurals import format_count
 from ....model.ref import AUDIT, describe_store
 from ....records import signing
 from ...options import CommonOptions, flag, option
@@ -62,7 +63,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     failure = None
     if verdict.faults:
         failure = CorruptError(
-            f"the audit log was modified or damaged ({len(verdict.faults)} problem{'s' * (len(verdict.faults) > 1)})",
+            f"the audit log was modified or damaged ({format_count(len(verdict.faults), 'problem')})",
             hint="the other records are still valid; after investigating, run `fw audit verify --accept` to "
             "acknowledge this",
             store="audit log",

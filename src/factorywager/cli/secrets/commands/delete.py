@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import Ref
+from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
 from ...results import Result
@@ -104,7 +105,7 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
     for name in names:
         warn_of_referring_files(session, Ref(service, name))
     if names and not (options.yes or options.dry_run):
-        listed = escape_text(f"{_count(names)} of {place}: {', '.join(names)}")
+        listed = escape_text(f"{format_count(len(names), 'secret')} of {place}: {', '.join(names)}")
         if not session.at_terminal:
             raise ArgumentValueError(f"this would delete {listed}", hint="add --yes to confirm")
         session.confirm(Ref(service, names[0]), f"Delete {listed}?")
@@ -116,12 +117,9 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
             deleted.append(name)
     except FactoryWagerError as error:
         failure = error
+    count = format_count(len(deleted), "secret")
     return Result(
         lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
-        note=f"{options.tense('deleted', 'delete')} {_count(deleted)} of {place}: {', '.join(deleted) or 'none'}",
+        note=f"{options.tense('deleted', 'delete')} {count} of {place}: {', '.join(deleted) or 'none'}",
         failure=failure,
     )
-
-
-def _count(names: list[str]) -> str:
-    return f"{len(names)} secret{'' if len(names) == 1 else 's'}"

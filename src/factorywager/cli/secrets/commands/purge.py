@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, argument
 from ...results import Result
@@ -42,7 +43,7 @@ def run(session: Session, options: Options) -> Result[Purged]:
     purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
     warn_if_value_remains(session, options.name, ref)
     runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
-    versions = f"{purged.versions} version{'' if purged.versions == 1 else 's'}"
+    versions = format_count(purged.versions, "version")
     return Result(
         lambda: {
             "service": ref.service,

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
 from ....model.home import default_home
+from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....records.vaults import has_vault, list_record_directories
 from ....stores.vault.examine import suggest_recovery
@@ -50,7 +51,7 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
         if any(each.failure for each in records) and not options.start_anew:
             hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
-    entries = "1 secret" if saved.entries == 1 else f"{saved.entries} secrets"
+    entries = format_count(saved.entries, "secret")
     answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
     if not is_there:
         answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
@@ -71,7 +72,7 @@ def _describe_lost_entries(saved: RepairResult) -> list[str]:
         for each in saved.lost
     ]
     if saved.pages:
-        parts = "1 page" if saved.pages == 1 else f"{saved.pages} pages"
+        parts = format_count(saved.pages, "page")
         lines.append(f"{parts} of the database cannot be read, so more secrets may be lost than are listed here")
     return lines
 

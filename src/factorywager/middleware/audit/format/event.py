@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from ....model import Ref
+from ....model.plurals import join_first
 from .record import LogRecord
 
 _MAX_SHOWN: Final = 3  # names of one event
@@ -53,9 +54,7 @@ class AuditEvent(NamedTuple):
     @property
     def entries(self) -> str:
         """The service and the entries, as people read them; of many, the first."""
-        names = self.names
-        more = f" and {len(names) - _MAX_SHOWN:,} more" if len(names) > _MAX_SHOWN else ""
-        return "/".join(part for part in (self.service, ", ".join(names[:_MAX_SHOWN]) + more) if part)
+        return "/".join(part for part in (self.service, join_first(self.names, _MAX_SHOWN)) if part)
 
     @property
     def purpose(self) -> str:
