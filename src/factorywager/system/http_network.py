@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from ..errors import ArgumentValueError
+from .libc import create_memory_file
 from .system_cas import has_hashed_names, load_system_cas
 
 _BUNDLES: Final = ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE")
@@ -128,8 +129,8 @@ def load_client_certificate(context: ssl.SSLContext, certificate: str, key: str)
     """
     if _PEM not in key:
         context.load_cert_chain(certificate, key, password="")  # else OpenSSL prompts for it
-    elif sys.platform == "linux" and hasattr(os, "memfd_create"):  # `ssl` reads files only; the key stays off the disk
-        with open(os.memfd_create("client-certificate"), "wb") as file:
+    elif sys.platform == "linux":  # `ssl` reads files only; the key stays off the disk
+        with open(create_memory_file("client-certificate"), "wb") as file:
             file.write(os.fsencode(f"{certificate}\n{key}\n"))
             file.flush()
             context.load_cert_chain(f"/proc/self/fd/{file.fileno()}", password="")

@@ -1,8 +1,8 @@
 from __future__ import annotations
 
-import os
 import ssl
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,7 +12,7 @@ from factorywager.addons.broker import certificates
 @pytest.mark.parametrize("memory", [True, False], ids=["memory", "folder"])
 def test_a_servers_key_is_in_a_file_only_encrypted(memory: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if not memory:
-        monkeypatch.delattr(os, "memfd_create")
+        monkeypatch.setattr(certificates, "sys", SimpleNamespace(platform="darwin"))
     written = []
     path_of = certificates._temporary_file
 

@@ -25,6 +25,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from ...system.libc import create_memory_file
+
 _PEM: Final = serialization.Encoding.PEM
 _DAY: Final = datetime.timedelta(days=1)  # a client's clock may be late
 _VALIDITY: Final = datetime.timedelta(days=397)  # no program runs longer
@@ -138,8 +140,8 @@ def _build_general_name(host: str) -> x509.GeneralName:
 
 @contextmanager
 def _temporary_file(data: bytes) -> Iterator[str]:
-    if sys.platform == "linux" and hasattr(os, "memfd_create"):
-        with os.fdopen(os.memfd_create("certificate", os.MFD_CLOEXEC), "wb") as file:
+    if sys.platform == "linux":
+        with os.fdopen(create_memory_file("certificate"), "wb") as file:
             file.write(data)
             file.flush()
             yield f"/proc/self/fd/{file.fileno()}"
