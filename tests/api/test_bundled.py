@@ -14,10 +14,11 @@ from factorywager.addons.rotation import drivers
 from factorywager.errors import PlatformError
 from factorywager.formats import registry as formats
 from factorywager.stores import provider as stores
+from factorywager.stores.registry import BUILT_IN
 from factorywager.system.processes import python_argv
 
 _NAMED = [
-    (stores, {each._store.partition(":")[0] for each in stores.BUILT_IN if isinstance(each._store, str)}),
+    (stores, {each._store.partition(":")[0] for each in BUILT_IN if isinstance(each._store, str)}),
     (drivers, {name.replace("-", "_") for name in drivers.DRIVERS}),
     (formats, {getattr(each, "_general", each) for each in formats._FORMATS.values()}),
 ]

@@ -20,8 +20,8 @@ from factorywager.stores.choice import FixedChoice, as_choice
 from factorywager.stores.credential_manager.store import PERSIST
 from factorywager.stores.keychain.store import UNRESTRICTED
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.provider import NAMES, is_supported
-from factorywager.stores.registry import PROVIDERS, open_store
+from factorywager.stores.provider import is_supported
+from factorywager.stores.registry import NAMES, PROVIDERS, open_store
 from factorywager.stores.store import Option, Options, Terms
 
 REF = Ref("com.example.tool", "token")

@@ -1,12 +1,14 @@
-"""The `Provider` interface for adding a store, and the built-in providers."""
+"""The `Provider` interface for adding a store, and the providers of the system keyrings."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from importlib import import_module
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
+
+from ..errors import UnavailableError
+from . import isolation
 
 if TYPE_CHECKING:
     from ..formats.age.plugins import PluginIdentity, PluginRecipient
@@ -27,7 +29,7 @@ if TYPE_CHECKING:
     from .secret_service.store import SecretServiceStore
     from .store import Store
 
-    # `BUILT_IN` names them.  Programs such as PyInstaller put only the modules that are imported into an application.
+    # The built-in providers name them as strings, and programs such as PyInstaller bundle only what is imported.
     _NAMED: tuple[type[Store], ...] = (
         AzureStore,
         ConjurStore,
@@ -142,57 +144,13 @@ def is_supported(provider: Provider) -> bool:
     return not provider.platforms or sys.platform in provider.platforms
 
 
-def _open_vault(settings: Settings) -> Store:
-    from .vault.store import VaultStore
-
-    return VaultStore(settings=settings)
-
-
-def _open_openbao(settings: Settings) -> Store:
-    from .fields import FieldsStore
-    from .openbao.location import UNVERSIONED
-
-    place = find_store_address("openbao", settings)
-    if place.endswith(UNVERSIONED):
-        from .openbao.unversioned import UnversionedStore
-
-        unversioned = UnversionedStore(place)
-        return FieldsStore(unversioned, unversioned)
-    from .openbao.any_version import AnyVersionStore
-
-    store = AnyVersionStore(place)
-    return FieldsStore(store, store)
-
-
-def _open_aws(settings: Settings) -> Store:
-    from .aws.fields import JsonFields
-    from .aws.store import AwsStore
-    from .fields import FieldsStore
-
-    store = AwsStore(find_store_address("aws", settings))
-    return FieldsStore(store, JsonFields(store))
-
-
-def _open_team(settings: Settings) -> Store:
-    from .team.store import TeamStore
-
-    return TeamStore(find_store_address("team", settings), settings)
-
-
-def _open_forwarded(settings: Settings) -> Store:
-    from ..model.settings import SOCKET
-    from .forwarded.store import ForwardedStore
-
-    return ForwardedStore(settings.find(SOCKET)[0])
-
-
 def find_store_address(name: str, settings: Settings) -> str:
     """Return the address that follows ``NAME://`` in the store setting, or an empty string if there is none."""
     named, _, place = settings.store.partition("://")
     return place if named == name else ""
 
 
-BUILT_IN: Final = (
+NATIVE: Final = (
     BuiltInProvider(
         "secret-service",
         "the Linux desktop keyring, over D-Bus",
@@ -208,28 +166,7 @@ BUILT_IN: Final = (
         ("win32",),
         native=True,
     ),
-    BuiltInProvider("vault", "an encrypted file", _open_vault),
-    BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", _open_openbao, placed=True),
-    BuiltInProvider("aws", "AWS Secrets Manager", _open_aws, placed=True),
-    BuiltInProvider("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
-    BuiltInProvider("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
-    BuiltInProvider("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
-    BuiltInProvider(
-        "onepassword",
-        "1Password, through a Connect server",
-        "onepassword.store:OnePasswordStore",
-        placed=True,
-    ),
-    BuiltInProvider("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
-    BuiltInProvider("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
-    BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
-    BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
-    BuiltInProvider("team", "an encrypted team file in git", _open_team, placed=True),
-    BuiltInProvider("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _open_forwarded),
-    BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
-
-BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
 
 
 def is_native(store: str) -> bool:
@@ -237,13 +174,28 @@ def is_native(store: str) -> bool:
 
     .. versionadded:: 1.4
     """
-    provider = BY_NAME.get(store)
-    return provider is not None and provider.native
+    return any(each.name == store for each in NATIVE)
 
 
 def find_keyring_name() -> str:
     """Return the name of this platform's system keyring, or of the vault if it has none."""
-    return next((each.name for each in BUILT_IN if each.native and sys.platform in each.platforms), "vault")
+    return next((each.name for each in NATIVE if sys.platform in each.platforms), "vault")
+
+
+def open_native(settings: Settings) -> Store:
+    """Return the operating system's own store; nothing is connected yet.
+
+    Raises:
+        UnavailableError: none is supported on this platform.
+    """
+    if (isolated := isolation.active()) is not None:
+        return isolated
+    for provider in NATIVE:
+        if sys.platform in provider.platforms:
+            return provider.open(settings)
+    raise UnavailableError(
+        f"no system keyring is supported on {sys.platform}", hint="use the vault (FACTORYWAGER_STORE=vault)"
+    )
 
 
 def is_user_store(store: str) -> bool:
@@ -255,6 +207,3 @@ def is_user_store(store: str) -> bool:
 
 
 AUTO: Final = "auto"  # asks for the default store; not the name of a store
-
-# All that can be chosen without a look at installed packages.
-NAMES: Final = (AUTO, *BY_NAME)

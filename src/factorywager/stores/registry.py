@@ -7,9 +7,9 @@ metadata costs more than a whole `get`.
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
@@ -17,7 +17,7 @@ from ..model.home import default_home
 from ..model.settings import STORE, Settings, describe_origin
 from . import isolation
 from .choice import FixedChoice, LazyChoice, StoreChoice
-from .provider import AUTO, BY_NAME, NAMES, BuiltInProvider, Provider, is_native, is_user_store
+from .provider import AUTO, NATIVE, BuiltInProvider, Provider, is_native, is_user_store, open_native
 from .store import Store
 
 if TYPE_CHECKING:
@@ -26,6 +26,77 @@ if TYPE_CHECKING:
     from .split import SplitKeyring
 
 _REQUIRED_ATTRIBUTES: Final = ("scheme", "summary", "platforms", "open")
+
+
+def _open_vault(settings: Settings) -> Store:
+    from .vault.store import VaultStore
+
+    return VaultStore(settings=settings)
+
+
+def _open_openbao(settings: Settings) -> Store:
+    from .fields import FieldsStore
+    from .openbao.location import UNVERSIONED
+
+    place = find_store_address("openbao", settings)
+    if place.endswith(UNVERSIONED):
+        from .openbao.unversioned import UnversionedStore
+
+        unversioned = UnversionedStore(place)
+        return FieldsStore(unversioned, unversioned)
+    from .openbao.any_version import AnyVersionStore
+
+    store = AnyVersionStore(place)
+    return FieldsStore(store, store)
+
+
+def _open_aws(settings: Settings) -> Store:
+    from .aws.fields import JsonFields
+    from .aws.store import AwsStore
+    from .fields import FieldsStore
+
+    store = AwsStore(find_store_address("aws", settings))
+    return FieldsStore(store, JsonFields(store))
+
+
+def _open_team(settings: Settings) -> Store:
+    from .team.store import TeamStore
+
+    return TeamStore(find_store_address("team", settings), settings, keeper=open_user_store)
+
+
+def _open_forwarded(settings: Settings) -> Store:
+    from ..model.settings import SOCKET
+    from .forwarded.store import ForwardedStore
+
+    return ForwardedStore(settings.find(SOCKET)[0])
+
+
+BUILT_IN: Final = (
+    *NATIVE,
+    BuiltInProvider("vault", "an encrypted file", _open_vault),
+    BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", _open_openbao, placed=True),
+    BuiltInProvider("aws", "AWS Secrets Manager", _open_aws, placed=True),
+    BuiltInProvider("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
+    BuiltInProvider("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
+    BuiltInProvider("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
+    BuiltInProvider(
+        "onepassword",
+        "1Password, through a Connect server",
+        "onepassword.store:OnePasswordStore",
+        placed=True,
+    ),
+    BuiltInProvider("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
+    BuiltInProvider("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
+    BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
+    BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
+    BuiltInProvider("team", "an encrypted team file in git", _open_team, placed=True),
+    BuiltInProvider("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _open_forwarded),
+    BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
+)
+BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
+# All that can be chosen without a look at installed packages.
+NAMES: Final = (AUTO, *BY_NAME)
 
 
 class InstalledProvider:
@@ -72,7 +143,7 @@ class Registry:
             return built_in
         from .command.provider import load_command_providers
 
-        return load_command_providers().get(name) or _load(name, source, self.names)
+        return load_command_providers(NAMES).get(name) or _load(name, source, self.names)
 
     def names(self) -> tuple[str, ...]:
         """Everything that can be chosen, built-in names first."""
@@ -87,7 +158,7 @@ class Registry:
         from .command.provider import load_command_providers
 
         try:
-            return load_command_providers()
+            return load_command_providers(NAMES)
         except FactoryWagerError:
             return {}
 
@@ -121,7 +192,7 @@ class Registry:
         from .default_store import DefaultStore
 
         return DefaultStore(
-            lambda: self.add_moved_services(self.native(settings), settings),
+            lambda: self.add_moved_services(open_native(settings), settings),
             lambda: self._built_in["vault"].open(settings),
             settings,
         )
@@ -138,22 +209,7 @@ class Registry:
         from .split import SplitKeyring
 
         vault, directory = self._built_in["vault"], locate_moved_services(settings)
-        return SplitKeyring(keyring or self.native(settings), lambda: vault.open(settings), directory)
-
-    def native(self, settings: Settings) -> Store:
-        """The operating system's own store; nothing is connected yet.
-
-        Raises:
-            UnavailableError: none is supported on this platform.
-        """
-        if (isolated := isolation.active()) is not None:
-            return isolated
-        for provider in self._built_in.values():
-            if provider.native and sys.platform in provider.platforms:
-                return provider.open(settings)
-        raise UnavailableError(
-            f"no system keyring is supported on {sys.platform}", hint="use the vault (FACTORYWAGER_STORE=vault)"
-        )
+        return SplitKeyring(keyring or open_native(settings), lambda: vault.open(settings), directory)
 
 
 PROVIDERS: Final = Registry()
@@ -232,11 +288,6 @@ def list_other_local_stores(name: str) -> Sequence[str]:
     from .default_store import list_used_stores
 
     return [each for each in list_used_stores(Settings.current()) if each != name] if is_user_store(name) else []
-
-
-def open_native(settings: Settings | None = None) -> Store:
-    """The operating system's own store; see `Registry.native`."""
-    return PROVIDERS.native(Settings.current() if settings is None else settings)
 
 
 def locate_moved_services(settings: Settings) -> str:

@@ -16,8 +16,8 @@ from factorywager.flow.blocking import run
 from factorywager.model.settings import Settings
 from factorywager.stores.abilities import Diagnosis
 from factorywager.stores.keychain.store import KeychainStore
-from factorywager.stores.provider import BUILT_IN, is_supported
-from factorywager.stores.registry import open_store
+from factorywager.stores.provider import is_supported
+from factorywager.stores.registry import BUILT_IN, open_store
 from factorywager.stores.store import Terms
 from harness.platforms.keychain import KeychainDouble
 

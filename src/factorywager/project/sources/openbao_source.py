@@ -12,7 +12,7 @@ from ...model.settings import Settings
 from ...stores import registry
 from ...stores.fields import FieldsStore
 from ...stores.openbao.any_version import AnyVersionStore
-from ...stores.provider import BY_NAME
+from ...stores.registry import BY_NAME
 from ...stores.store import Store, Terms
 
 _AUTH_KEYS: Final = ("token", "role_id", "secret_id", "username", "password")

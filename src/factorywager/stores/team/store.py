@@ -48,16 +48,12 @@ class TeamStore:
     lasting = True
     keeps_expiry = True
 
-    def __init__(
-        self, place: str = "", settings: Settings | None = None, keeper: Callable[[], StoreChoice] | None = None
-    ) -> None:
+    def __init__(self, place: str = "", settings: Settings | None = None, *, keeper: Callable[[], StoreChoice]) -> None:
         from ...model.settings import Settings
 
         settings = settings or Settings.current()
 
-        from ..registry import open_user_store
-
-        self._access = TeamAccess(place, settings, keeper or open_user_store)
+        self._access = TeamAccess(place, settings, keeper)
         self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
 
     def close(self) -> None:

@@ -24,6 +24,7 @@ from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
 from ...system.files.private import create_atomically, create_private, discard
+from ..provider import open_native
 from .home import VaultDirectory, read_key_file, read_or_create_key
 from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
 from .pin import KeyModePin
@@ -215,8 +216,6 @@ class VaultKeys:
     def os_store(self) -> Store:
         """The OS store of the sealed mode."""
         if self._os_store is None:
-            from ..registry import open_native
-
             self._os_store = open_native(self._home.settings)
         return self._os_store
 
