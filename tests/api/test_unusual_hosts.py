@@ -37,7 +37,7 @@ from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.translate import translate
-from factorywager.system.files import private
+from factorywager.system.files.descriptor import check_status
 from factorywager.testing import FakeSecretService
 
 SERVICE = "com.example.program"
@@ -277,12 +277,12 @@ def test_root_is_not_advised_to_take_a_users_files(tmp_path: Path, monkeypatch: 
     found = tmp_path.stat()
     monkeypatch.setattr(os, "geteuid", lambda: 0 if found.st_uid else 12345)
     with pytest.raises(StoreError) as caught:
-        private.check_status(found, str(tmp_path))
+        check_status(found, str(tmp_path))
     assert ("chown" in (caught.value.hint or "")) is (found.st_uid == 0)
     other = os.stat_result((0o40700, 1, 1, 1, 1000, 1000, 0, 0, 0, 0))
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     with pytest.raises(StoreError) as caught:
-        private.check_status(other, "/home/user/vault")
+        check_status(other, "/home/user/vault")
     assert "chown" not in (caught.value.hint or "")
     assert "as user 1000" in (caught.value.hint or "")
 

@@ -203,10 +203,10 @@ KINDS = {
         ["get-token", "--service", SERVICE],
         FOLLOWING | {"cli.secrets.commands.get", "model.standard_names"},
     ),
-    "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS),
+    "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS | {"cli.secrets.commands.storing"}),
     "store-token": (
         ["store-token", "--service", SERVICE],
-        WRITING | HISTORY | LABELS | {"cli.secrets.commands.set", "model.standard_names", "project.legacy_names"},
+        WRITING | HISTORY | LABELS | {"cli.secrets.commands.storing", "model.standard_names", "project.legacy_names"},
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],

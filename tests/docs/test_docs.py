@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from factorywager import errors
-from factorywager.stores.registry import NAMES
+from factorywager.stores.provider import NAMES
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])

@@ -13,7 +13,8 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.migrated import legacy_records
 from factorywager.project.migrated.notes import MIGRATIONS, FileTreatment
-from factorywager.records.reader import SERVICE, JournalReader
+from factorywager.records.journal import SERVICE
+from factorywager.records.reader import JournalReader
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of
 from harness.plugin.repeats import stride

@@ -27,7 +27,7 @@ from factorywager.model.settings import (
     Settings,
     describe_origin,
 )
-from factorywager.stores.registry import NAMES
+from factorywager.stores.provider import NAMES
 from harness.sources import ROOT as SOURCE
 from harness.sources import trees
 

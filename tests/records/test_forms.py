@@ -18,8 +18,17 @@ from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
 from factorywager.project.migrated.notes import MIGRATIONS
-from factorywager.records.journal import Codec, Journal, Stage, decode_item, decode_journal, encode_item, encode_journal
-from factorywager.records.reader import SERVICE, JournalKind, JournalReader
+from factorywager.records.journal import (
+    SERVICE,
+    Codec,
+    Journal,
+    Stage,
+    decode_item,
+    decode_journal,
+    encode_item,
+    encode_journal,
+)
+from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 

@@ -20,8 +20,8 @@ from factorywager.stores.choice import FixedChoice, as_choice
 from factorywager.stores.credential_manager.store import PERSIST
 from factorywager.stores.keychain.store import UNRESTRICTED
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.provider import is_supported
-from factorywager.stores.registry import NAMES, PROVIDERS, open_store
+from factorywager.stores.provider import NAMES, is_supported
+from factorywager.stores.registry import BY_NAME, PROVIDERS, open_store
 from factorywager.stores.store import Option, Options, Terms
 
 REF = Ref("com.example.tool", "token")
@@ -258,3 +258,7 @@ def test_bun_s_options_are_declared_where_they_act() -> None:
     assert (PERSIST.of(given), UNRESTRICTED.of(given)) == ("local", True)
     with pytest.raises(ArgumentValueError, match="persist"):
         PERSIST.of(Options(specific={"persist": "roaming"}))
+
+
+def test_the_names_for_help_are_those_of_the_built_in_stores() -> None:
+    assert ("auto", *BY_NAME) == NAMES

@@ -17,7 +17,7 @@ from typing import Any, ClassVar, Final, TypeVar, dataclass_transform, overload
 
 from ..errors import ArgumentValueError
 from ..flow.request import DEFAULT_TIMEOUT
-from ..stores.registry import NAMES as STORES
+from ..stores.provider import NAMES as STORES
 
 T = TypeVar("T")
 S = TypeVar("S", bound=str)

@@ -7,11 +7,13 @@ import contextlib
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import forks
 from .abandoned_calls import WorkerCall
-from .request import Deadline
+
+if TYPE_CHECKING:
+    from .request import Deadline
 
 T = TypeVar("T")
 

@@ -197,7 +197,7 @@ class BaseOperations:
 
     def list(self, service: str | None = None) -> Flow[list[Info]]:
         """Every entry of a service, or of all but the reserved ones; a caller that is internal sees these too."""
-        return self._run_operation(Verb.LIST, service, (), verbs.entries.list_entries, service)
+        return self._run_operation(Verb.LIST, service, (), verbs.list_entries, service)
 
     def get_many(self, service: str, names: Sequence[str] | None = None) -> Flow[dict[str, Secret]]:
         """The values of these names, or of all; absent ones are left out.

@@ -157,3 +157,12 @@ def _make_reserved_error(character: str) -> CorruptError:
         f"invalid reference: {character!r} is a reserved character",
         hint=f"write it as {_RESERVED[character]} in a service or name, and {_SYNTAX_HINT}",
     )
+
+
+def format_entry_arguments(service: str, name: str) -> str:
+    """An entry, as commands take it."""
+    from .shell import quote_argument
+
+    if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
+        return quote_argument(str(Reference(Ref(service, name))))
+    return f"{quote_argument(name)} --service {quote_argument(service)}"

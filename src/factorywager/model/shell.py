@@ -106,13 +106,3 @@ def _detect_shell() -> str:
     if modules.endswith("powershell\\modules") and "program files" not in modules:
         return "powershell"
     return "sh" if "MSYSTEM" in os.environ else "cmd" if "PROMPT" in os.environ else "powershell"
-
-
-def format_entry_arguments(service: str, name: str) -> str:
-    """An entry, as commands take it."""
-    if name.startswith("-"):  # it would be read as an option, and after `--` no option can follow
-        from . import Ref
-        from .reference import Reference
-
-        return quote_argument(str(Reference(Ref(service, name))))
-    return f"{quote_argument(name)} --service {quote_argument(service)}"

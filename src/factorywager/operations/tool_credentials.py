@@ -102,7 +102,7 @@ def _find_entries(
         if hasattr(store, "list_matching"):
             infos = yield from store.list_matching(service, accepts, terms)
             return infos
-        infos = yield from verbs.entries.list_entries(store, terms, service)
+        infos = yield from verbs.list_entries(store, terms, service)
         return [info for info in infos if accepts(info.name)]
 
     return rank_entries(tool, (yield from operations.administer(Verb.LIST, list_matching, service)))

@@ -17,7 +17,7 @@ from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
 from ..model.settings import DELIVERED, STORE, is_behind_broker
-from ..system.files.private import create_atomically, make_directory, read_private
+from ..system.files.private import make_directory, read_private
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
@@ -44,6 +44,8 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: it cannot be read or created.
     """
+    from ..system.files.writing import create_atomically
+
     path, raw = os.path.join(directory, "hook", "key"), bytearray(_KEY_SIZE)
     if read_private(path, memoryview(raw)) is not None:
         return bytes(raw)

@@ -65,7 +65,7 @@ found in the journals, and is resumed or undone. This is a complete rotation of 
 `journal.Journal`       one run: its stage and the latest state of its items
 `fingerprints`          compare two values without keeping them
 `keys`, `signing`       the store's keys for fingerprints, seals and signatures
-`leaks`                 records of leaked and revoked values
+`store_access`          what all of these need from the store that keeps their keys
 `vaults`                the encrypted vaults that hold all these records
 ======================  ==============================================================================
 """

@@ -12,13 +12,19 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-from ..model import Secret
+from ..model import Ref, Secret
 from ..model.home import user_home
 from ..model.stored_format import StoredFormat
 
 Item = TypeVar("Item")
 
 FORMAT: Final = StoredFormat("the run journal", 1)
+
+SERVICE: Final = "ledger"  # of everything in the records' vault
+KEY: Final = Ref(SERVICE, "fingerprint-key")
+PREVIOUS_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
+PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
+JOURNAL_PREFIX: Final = "journal/"
 
 
 class Stage(StrEnum):
@@ -185,3 +191,30 @@ def encode_current_home() -> Secret:
 def _resolve_home() -> str:
     home = user_home()
     return "" if home is None else os.path.realpath(home)
+
+
+def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
+    """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
+    belong to the first.
+    """
+    return protected.get(name) or next(iter(protected.values()))
+
+
+def journal_name(journal: Journal[Any]) -> str:
+    """The name of a journal's own record."""
+    return JOURNAL_PREFIX + journal.identity
+
+
+def item_name(journal: Journal[Any], number: int) -> str:
+    """The name of the record of an item that has advanced."""
+    return f"{journal.identity}/item/{number}"
+
+
+def saved_value_name(journal: Journal[Any], name: str) -> str:
+    """The name of the record of something that is kept with a journal."""
+    return f"{journal.identity}/kept/{name}"
+
+
+def is_saved_value(name: str) -> bool:
+    """Whether a record's name is one of `saved_value_name`."""
+    return name.partition("/")[2].startswith("kept/")

@@ -15,7 +15,7 @@ import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol
 
 from ..errors import CorruptError
 from ..flow import Flow, Work
@@ -27,7 +27,23 @@ from ..model.stored_format import StoredFormat
 from ..stores.vault.translate import FAILURES
 from ..system.files import lock
 from .fingerprints import Fingerprints
-from .journal import HOME_NAME, Codec, HomeRelocation, Item, Journal, decode_item, decode_journal
+from .journal import (
+    HOME_NAME,
+    JOURNAL_PREFIX,
+    KEY,
+    PREVIOUS_KEY,
+    PROTECTED_NAME,
+    SERVICE,
+    Codec,
+    HomeRelocation,
+    Item,
+    Journal,
+    decode_item,
+    decode_journal,
+    get_owner,
+    item_name,
+    saved_value_name,
+)
 from .vaults import (
     KeyStore,
     check_record_directory,
@@ -47,14 +63,8 @@ if TYPE_CHECKING:
 
 FORMAT: Final = StoredFormat("the records of earlier runs", 1)
 
-SERVICE: Final = "ledger"  # of everything in the records' vault
-KEY: Final = Ref(SERVICE, "fingerprint-key")
-PREVIOUS_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
-
-PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
 
 _FORMAT: Final = Ref(SERVICE, "format")
-_JOURNAL: Final = "journal/"
 _HOME: Final = f"/kept/{HOME_NAME}"
 
 
@@ -167,17 +177,17 @@ class JournalReader(Generic[Item]):
         names = yield from self.vault.access.read(
             lambda entries: entries.list_names(SERVICE, prefix), self.terms(), none
         )
-        return [*names, _JOURNAL + identity]
+        return [*names, JOURNAL_PREFIX + identity]
 
     def read_journals(self, names: Iterable[str]) -> Flow[list[Journal[Item]]]:
         """The journals among these records, the earliest first."""
-        names = [name for name in names if name.startswith(_JOURNAL) or _is_journal_part(name)]
+        names = [name for name in names if name.startswith(JOURNAL_PREFIX) or _is_journal_part(name)]
         with self._explain_errors():
             # without one, a run would seem to have come less far, or never to have been
             held = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
         FORMAT.check_version_record(held.pop(_FORMAT.name, None))
         raw = {name: _bytes(value) for name, value in held.items() if not name.endswith(_HOME)}
-        found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(_JOURNAL)]
+        found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)]
         found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda one: one.identity)]
         if (moved := self.kind.moved) is None:
             return found
@@ -304,7 +314,7 @@ class JournalReader(Generic[Item]):
         if self.kind.earlier is None:
             return None
         infos = yield from self.vault.list(self.kind.earlier.service, self.terms())
-        if not any(info.name.startswith(_JOURNAL) for info in infos):
+        if not any(info.name.startswith(JOURNAL_PREFIX) for info in infos):
             return None
         return self.kind.earlier.open(self.vault)
 
@@ -340,33 +350,6 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
     records = JournalReader.of(operations, kind)
     yield from records.locate()
     return records
-
-
-def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
-    """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
-    belong to the first.
-    """
-    return protected.get(name) or next(iter(protected.values()))
-
-
-def journal_name(journal: Journal[Any]) -> str:
-    """The name of a journal's own record."""
-    return _JOURNAL + journal.identity
-
-
-def item_name(journal: Journal[Any], number: int) -> str:
-    """The name of the record of an item that has advanced."""
-    return f"{journal.identity}/item/{number}"
-
-
-def saved_value_name(journal: Journal[Any], name: str) -> str:
-    """The name of the record of something that is kept with a journal."""
-    return f"{journal.identity}/kept/{name}"
-
-
-def is_saved_value(name: str) -> bool:
-    """Whether a record's name is one of `saved_value_name`."""
-    return name.partition("/")[2].startswith("kept/")
 
 
 def is_item(name: str) -> bool:

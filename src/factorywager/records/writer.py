@@ -12,8 +12,23 @@ from ..model import Ref, Secret
 from ..stores.store import Options
 from ..stores.vault.wire import Mode
 from .fingerprints import Fingerprints
-from .journal import HOME_NAME, Item, Journal, Stage, create_journal, encode_current_home, encode_item, encode_journal
-from .reader import KEY, PROTECTED_NAME, SERVICE, get_owner, item_name, journal_name, saved_value_name
+from .journal import (
+    HOME_NAME,
+    KEY,
+    PROTECTED_NAME,
+    SERVICE,
+    Item,
+    Journal,
+    Stage,
+    create_journal,
+    encode_current_home,
+    encode_item,
+    encode_journal,
+    get_owner,
+    item_name,
+    journal_name,
+    saved_value_name,
+)
 
 if TYPE_CHECKING:
     from ..system.files.lock import FileLock

@@ -6,7 +6,7 @@ import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ..errors import ArgumentValueError, BestPracticeWarning, warn
+from ..errors import ArgumentValueError, BestPracticeWarning, CorruptError, warn
 from ..flow import Deadline, Flow
 from ..model.named_tuple import NamedTuple
 from ..model.reference import SCHEME
@@ -109,8 +109,6 @@ def prepare_environment(
     hidden |= {*left}
     found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
     if any(name.lower().startswith(NPM_PREFIXES) for name in found):
-        from .npm_credentials import reject_multiline_values
-
         reject_multiline_values(found)
     given = {name: value for name, value in {**written, **found}.items() if name not in hidden}
     secret = dict(found)
@@ -190,3 +188,17 @@ def _suggest(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
     names = [name.decode(errors="backslashreplace") for name in given]
     near = suggest_name(unknown[0].decode(errors="backslashreplace"), names)
     return f"did you mean {near}?" if near else None
+
+
+def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:
+    """Reject a multi-line value for npm, which would print it in its error about an invalid header.
+
+    Raises:
+        CorruptError: one of them has several.
+    """
+    for name, value in found.items():
+        if name.lower().startswith(NPM_PREFIXES) and len(value.splitlines()) > 1:
+            raise CorruptError(
+                f"{name.decode(errors='backslashreplace')}: the value has multiple lines, which npm does not support",
+                hint="store a single-line value under this name",
+            )

@@ -17,7 +17,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..errors import AccessDeniedError, BestPracticeWarning, CorruptError, DeadlineError, PlatformError, warn
+from ..errors import AccessDeniedError, BestPracticeWarning, DeadlineError, PlatformError, warn
 from ..flow import Deadline, Flow
 from ..model.home import user_home
 from ..model.ref import HELPERS
@@ -25,7 +25,7 @@ from ..model.reference import parse
 from ..system.files.exchange import read_if_exists
 from ..system.files.reading import FileKind
 from ..system.processes import Command, RunProcess, find_program
-from .child_environment import NPM_PREFIXES, ChildEnvironment
+from .child_environment import ChildEnvironment
 from .npm_files import list_missing_variables, list_npm_files
 
 if TYPE_CHECKING:
@@ -87,20 +87,6 @@ def _read_text(path: str) -> str:
     if not os.path.isfile(path):  # a pipe can be read only once, and that is npm's
         return ""
     return (read_if_exists(path, _KIND) or b"").decode("utf-8", "replace")
-
-
-def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:
-    """Reject a multi-line value for npm, which would print it in its error about an invalid header.
-
-    Raises:
-        CorruptError: one of them has several.
-    """
-    for name, value in found.items():
-        if name.lower().startswith(NPM_PREFIXES) and len(value.splitlines()) > 1:
-            raise CorruptError(
-                f"{name.decode(errors='backslashreplace')}: the value has multiple lines, which npm does not support",
-                hint="store a single-line value under this name",
-            )
 
 
 def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:

@@ -252,7 +252,8 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from ..system.files.private import check_can_make_directory, create_atomically, discard, make_directory
+    from ..system.files.private import check_can_make_directory, discard, make_directory
+    from ..system.files.writing import create_atomically
 
     if not is_remembered(Settings({"flag": {"home": home}})):
         check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
@@ -264,7 +265,7 @@ def _write_record(home: str, record: str) -> None:
 def _write_plain_records(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
     from ..system.bus.address import USER_BUS_MARK, needs_user_bus_mark
-    from ..system.files.private import create_atomically
+    from ..system.files.writing import create_atomically
 
     home = default_home_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):

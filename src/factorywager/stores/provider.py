@@ -207,3 +207,9 @@ def is_user_store(store: str) -> bool:
 
 
 AUTO: Final = "auto"  # asks for the default store; not the name of a store
+
+# The names in `registry.BUILT_IN`, for the help text: a shell hook must not load the registry at every prompt.
+NAMES: Final = (
+    *(AUTO, *(each.name for each in NATIVE), "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
+    *("k8s", "doppler", "infisical", "team", "forwarded", "memory"),
+)

@@ -17,7 +17,17 @@ from ..model.home import default_home
 from ..model.settings import STORE, Settings, describe_origin
 from . import isolation
 from .choice import FixedChoice, LazyChoice, StoreChoice
-from .provider import AUTO, NATIVE, BuiltInProvider, Provider, is_native, is_user_store, open_native
+from .provider import (
+    AUTO,
+    NAMES,
+    NATIVE,
+    BuiltInProvider,
+    Provider,
+    find_store_address,
+    is_native,
+    is_user_store,
+    open_native,
+)
 from .store import Store
 
 if TYPE_CHECKING:
@@ -95,8 +105,6 @@ BUILT_IN: Final = (
     BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
 BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
-# All that can be chosen without a look at installed packages.
-NAMES: Final = (AUTO, *BY_NAME)
 
 
 class InstalledProvider:
@@ -143,7 +151,7 @@ class Registry:
             return built_in
         from .command.provider import load_command_providers
 
-        return load_command_providers(NAMES).get(name) or _load(name, source, self.names)
+        return load_command_providers().get(name) or _load(name, source, self.names)
 
     def names(self) -> tuple[str, ...]:
         """Everything that can be chosen, built-in names first."""
@@ -158,7 +166,7 @@ class Registry:
         from .command.provider import load_command_providers
 
         try:
-            return load_command_providers(NAMES)
+            return load_command_providers()
         except FactoryWagerError:
             return {}
 

@@ -85,7 +85,8 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from ..system.files.private import create_atomically, make_directory, remove
+        from ..system.files.private import make_directory, remove
+        from ..system.files.writing import create_atomically
 
         if to_vault:
             make_directory(self.directory)

@@ -28,16 +28,9 @@ from factorywager.flow import Deadline
 from factorywager.system.files import exchange
 from factorywager.system.files.descriptor import PLAIN, FileErrors, describe_skip_reason
 from factorywager.system.files.exchange import FileDraft
-from factorywager.system.files.private import (
-    check_private,
-    create_atomically,
-    create_private,
-    make_directory,
-    read_private,
-    remove,
-)
+from factorywager.system.files.private import check_private, create_private, make_directory, read_private, remove
 from factorywager.system.files.reading import FileKind, open_no_follow, read_regular_file, read_user_file
-from factorywager.system.files.writing import write_atomically
+from factorywager.system.files.writing import create_atomically, write_atomically
 from harness.forks import fork, status_of
 
 KIND = FileKind("a file of the test", 1000, FileErrors("vault", {NotFoundError: "a hint"}), "name a file")

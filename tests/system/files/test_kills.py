@@ -12,9 +12,8 @@ import pytest
 
 import factorywager.system.files as room
 from factorywager.system.files.exchange import FileDraft
-from factorywager.system.files.private import create_atomically
 from factorywager.system.files.reading import FileKind
-from factorywager.system.files.writing import write_atomically
+from factorywager.system.files.writing import create_atomically, write_atomically
 from harness.forks import die_at_line, fork, status_of
 
 KIND = FileKind("a file of the test", 1000)

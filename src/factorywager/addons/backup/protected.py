@@ -12,7 +12,7 @@ from ...flow.blocking import run
 from ...middleware.protection.envelope import Envelope, encrypt_value
 from ...model import Ref
 from ...model.secret import is_protected
-from ...records import reader as ledger
+from ...records import journal as ledger
 from ...records.exposure import ValueSearch, has_moved_login
 from ...stores.abilities import Former
 from .lines import BackupEntry

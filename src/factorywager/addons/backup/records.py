@@ -11,7 +11,8 @@ from ...model import Ref
 from ...model.ref import MIGRATIONS
 from ...operations.leaks import RECORD_KIND as LEAKS
 from ...operations.leaks import REVOKED
-from ...records import reader as ledger
+from ...records import journal as ledger
+from ...records.reader import lock_records
 from ...records.vaults import KeyStore, find_record_directory, open_record_vault
 from ...stores.full_entry import FullEntry
 from ...stores.vault.wire import Mode
@@ -76,7 +77,7 @@ class RecordStore:
             ):
                 decide(here, there)
             return sum(found.values())
-        held = yield from ledger.lock_records(
+        held = yield from lock_records(
             vault.home,
             terms,
             busy=f"another process did not finish writing the records of {self.name}",

@@ -23,7 +23,7 @@ from ...model.ref import AUDIT, PROTECTION, VAULT
 from ...model.secret import is_protected
 from ...operations.checked import overwrite, overwrite_many
 from ...project.folder_services import find_folder_service, plan_service_record
-from ...records import reader as ledger
+from ...records import journal as ledger
 from ...stores.abilities import Former, KeepsVersions, RevisesMany
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.provider import is_native

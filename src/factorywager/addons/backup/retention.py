@@ -16,7 +16,8 @@ from ...errors import StoreError
 from ...model.home import records_home
 from ...model.stored_format import StoredFormat
 from ...records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
-from ...system.files.private import create_atomically, discard, make_directory, remove
+from ...system.files.private import discard, make_directory, remove
+from ...system.files.writing import create_atomically
 from . import local_backups
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from ...middleware.audit.verifying import verify
 from ...middleware.audit.writing import read_log_state
 from ...project import folder_services, trust
 from ...stores.abilities import Diagnosis
-from ...stores.registry import NAMES, PROVIDERS, Registry, open_provider
+from ...stores.registry import PROVIDERS, Registry, open_provider
 
 if TYPE_CHECKING:
     from ...model.settings import Settings
@@ -103,7 +103,5 @@ def _check_stores_file() -> Flow[list[Diagnosis]]:
 
     yield from ()
     return (
-        [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")]
-        if (found := load_command_providers(NAMES))
-        else []
+        [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := load_command_providers()) else []
     )

@@ -10,7 +10,7 @@ from ...errors import UnrevokedError
 from ...flow import Flow
 from ...model import Secret
 from ...model.stored_format import StoredFormat
-from ...project.sources.lease_record import AuthLookup, LeaseRecord
+from ...project.sources.lease_record import LeaseRecord
 from ...records.journal import Codec
 from ...records.reader import JournalKind
 from ...stores.store import Terms
@@ -113,42 +113,3 @@ class ExpiringLeaseIssuer:
 
     def _make_expiry_key(self, seconds: float) -> Secret:
         return Secret(str(int(time.time() + seconds)))
-
-
-def create_lease_issuer(  # noqa: PLR0911
-    lease: LeaseRecord, environment: Mapping[str, str], auth: AuthLookup | None = None
-) -> LeaseIssuer:
-    """The lender of a lease.
-
-    Args:
-        environment: contains the login at a server; programs are started with it.
-        auth: needed to obtain a lease, and not to revoke it.
-    """
-    match lease.kind:
-        case "openbao":
-            from .openbao import OpenBaoLeaseIssuer
-
-            return OpenBaoLeaseIssuer(lease.means, environment)
-        case "aws":
-            from .aws import AwsLeaseIssuer
-
-            return AwsLeaseIssuer(lease.means, environment, auth)
-        case "azure":
-            from .azure import AzureLeaseIssuer
-
-            return AzureLeaseIssuer(lease.means, environment)
-        case "github":
-            from .github import GitHubLeaseIssuer
-
-            return GitHubLeaseIssuer(lease.means, environment, auth)
-        case "google":
-            from .google import GoogleLeaseIssuer
-
-            return GoogleLeaseIssuer(lease.means, environment)
-        case "kubernetes":
-            from .kubernetes import KubernetesLeaseIssuer
-
-            return KubernetesLeaseIssuer(lease.means, environment)
-    from .command import CommandLeaseIssuer
-
-    return CommandLeaseIssuer(lease.means, environment)

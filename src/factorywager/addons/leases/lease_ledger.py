@@ -23,7 +23,8 @@ from ...stores.store import Terms
 from ...stores.vault.translate import FAILURES
 from ...system.files.lock import FileLock
 from ...system.files.private import discard
-from .lease import JOURNAL_KIND, LeaseIssuer, create_lease_issuer
+from .issuers import create_lease_issuer
+from .lease import JOURNAL_KIND, LeaseIssuer
 
 LeaseJournal: TypeAlias = Journal[LeaseRecord]
 

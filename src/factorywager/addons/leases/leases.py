@@ -14,7 +14,8 @@ from ...model import Secret
 from ...operations import Operations
 from ...project.sources.lease_record import AuthLookup, LeaseRecord
 from ...stores.store import Terms
-from .lease import LeaseIssuer, create_lease_issuer
+from .issuers import create_lease_issuer
+from .lease import LeaseIssuer
 from .lease_ledger import LeaseJournal, LeaseLedger
 
 _TIMEOUT: Final = 10.0  # seconds for one renewal or revocation, and for all that earlier runs have left

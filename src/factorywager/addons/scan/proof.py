@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from ...flow import Flow
 from ...flow.progress import OnProgress, ignore_progress
-from ...model.shell import format_entry_arguments, quote_argument
+from ...model.reference import format_entry_arguments
+from ...model.shell import quote_argument
 from ...operations import leaks
 from ...records import keys, signing
 from ...records.fingerprints import Fingerprints

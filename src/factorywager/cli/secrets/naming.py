@@ -369,7 +369,8 @@ def find_variable(session: Session, ref: Ref) -> str | None:
 
 def format_command_argument(session: Session, ref: Ref) -> str:
     """Format an entry as a command-line argument for this directory: its name alone, if that is enough."""
-    from ...model.shell import format_entry_arguments, quote_argument
+    from ...model.reference import format_entry_arguments
+    from ...model.shell import quote_argument
 
     is_plain = ref.service == session.service and session.options.service is None and not ref.name.startswith("-")
     name = (

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from ...errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...middleware.offline.copies import RECORD_KIND as OFFLINE
-from ...records.reader import SERVICE, is_saved_value
+from ...records.journal import SERVICE, is_saved_value
 from ...records.vaults import KeyStore, list_record_directories, open_record_vault
 from ...stores.abilities import Diagnosis
 from ...stores.provider import is_user_store

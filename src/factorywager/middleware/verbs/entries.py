@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import ArgumentValueError, StoreError
 from ...flow import Flow
-from ...model import Foreign, Info, Ref, Secret, Version
+from ...model import Foreign, Ref, Secret, Version
 from ...stores import abilities as ability
 from ...stores.abilities import Watch
 from ...stores.store import PLAIN, Options, Store, Terms, check_options, check_value
@@ -51,12 +51,6 @@ def exists(store: Store, terms: Terms, ref: Ref) -> Flow[bool]:
     if value is not None:
         value.wipe()
     return value is not None
-
-
-def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[Info]]:
-    if not isinstance(store, ability.Lists):
-        raise ArgumentValueError(f"the {store.name} store does not support listing secrets")
-    return (yield from store.list(service, terms))
 
 
 def watch(store: Store, terms: Terms, service: str | None) -> Flow[Watch]:

@@ -16,6 +16,7 @@ from ...model.home import default_home
 from ...model.ref import PROTECTION, is_reserved
 from ...model.secret import find_protected, is_protected
 from ...stores.provider import is_native
+from . import list_entries
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -37,8 +38,6 @@ def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str
         found = yield from store.get_many(service, names, terms)
     else:
         if names is None:
-            from .entries import list_entries
-
             names = [info.name for info in (yield from list_entries(store, terms, service))]
         for name in names:
             with suppress(*_UNREADABLE):

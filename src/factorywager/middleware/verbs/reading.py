@@ -13,6 +13,7 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.partial_values import PartialValues
 from ...stores.store import Store, Terms
+from . import list_entries
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -35,8 +36,6 @@ def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | N
 
 def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     if names is None:
-        from .entries import list_entries
-
         names = [info.name for info in (yield from list_entries(store, terms, service))]
     found: PartialValues[Secret] = PartialValues()
     for name in names:

@@ -23,7 +23,8 @@ from ...system.git import read_committed_file
 from ..importing.cautions import join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
-from ..mcp.planning import McpPlan, name_service, plan_mcp_import
+from ..mcp.names import name_service
+from ..mcp.planning import McpPlan, plan_mcp_import
 from ..mcp.tokens import McpToken, find_tokens
 from ..migrations import Migrator
 from ..transaction import MigrationProgress

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from ...errors import ConflictError, FactoryWagerError
+from ...errors import ConflictError
 from ...formats import registry
 from ...formats.document import KeyPath
 from ...formats.found import FoundValue
@@ -16,16 +15,13 @@ from ...model import Ref
 from ...model.reference import format_reference
 from ...project.migrated.notes import FileTreatment
 from ...project.value_files import ValueFile
-from ..importing.targets import find_project
 from ..migrations import MigrationJob
 from ..plan import PrecomputedEdit
-from ..project_services import ProjectServices
 from ..selection import ChosenValue
 from .configs import McpConfig
+from .names import slugify
 from .tokens import McpToken, find_server_path
 from .wrapping import McpLauncher, list_references, replace_ending, restore_values, wrap_server
-
-USER_SERVICE: Final = "user.mcp"
 
 _MIN_VALUE_LENGTH: Final = 8  # characters of a value whose copies are looked for; a shorter one matches by chance
 
@@ -44,18 +40,6 @@ class McpPlan(NamedTuple):
     moved: Sequence[McpToken]
     left: Sequence[McpToken]
     job: MigrationJob | None
-
-
-def name_service(project: str | None) -> str:
-    """The service for a project's MCP tokens.  It is not the project's own, whose secrets the manifest lists."""
-    if project is None:
-        return USER_SERVICE
-    own = ProjectServices.of([os.path.join(project, ".env")], ()).proposed
-    try:
-        loaded = find_project(project)
-    except FactoryWagerError:  # the servers do not depend on the manifest
-        loaded = None
-    return f"{(loaded and loaded.manifest.service) or own or 'local.' + _slugify(os.path.basename(project))}.mcp"
 
 
 def plan_mcp_import(
@@ -87,7 +71,7 @@ def plan_mcp_import(
     servers = {server.path for server in config.servers}
     for token in moved:
         parts = (config.agent, token.server, token.name)
-        name = first = ".".join(_slugify(part) for part in parts)
+        name = first = ".".join(slugify(part) for part in parts)
         number = 1
         while (reference := format_reference(Ref(service, name))) in taken:
             name = f"{first}-{(number := number + 1)}"
@@ -110,11 +94,6 @@ def _wrap_tokens(
     for token, reference in changes:
         config = replace_ending(config, token.path, token.value, reference)
     return wrap_server(config, server, [token.path for token, _ in changes], launcher)
-
-
-def _slugify(text: str) -> str:
-    """A part of an entry's name that needs no percent-encoding, and has nothing that an agent would expand."""
-    return re.sub(r"[^a-z0-9]+", "-", text.lower()).strip("-")[:60] or "server"
 
 
 def _check_servers(old: McpConfig, new: McpConfig, values: dict[str, str]) -> None:

@@ -12,7 +12,7 @@ from ...model.reference import parse
 from .. import drafts
 from ..write_back import FileWithStandIns, StandIn, StoredEntry, WriteBack, describe_foreign_stand_in
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
-from .planning import name_service
+from .names import name_service
 from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_ending, restore_values
 
 if TYPE_CHECKING:

@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...records.journal import Journal, Stage, encode_journal
-from ...records.reader import KEY, PREVIOUS_KEY, SERVICE
+from ...records.journal import KEY, PREVIOUS_KEY, SERVICE, Journal, Stage, encode_journal
 from .notes import LEGACY_SERVICE, MIGRATIONS, EntryNote, FileNote, FileTreatment
 
 if TYPE_CHECKING:

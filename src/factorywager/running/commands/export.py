@@ -28,7 +28,7 @@ from ...cli.options import ScopedOptions, flag, option, parse_output_path, repea
 from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError, ConflictError
+from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...project.delivery_record import EXTENDED_VARIABLES
 from ...project.outcome import reveal_and_wipe
@@ -37,6 +37,7 @@ from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
 from ..exports.reserved_names import describe_reserved, select_reserved
 from ..selection import VariableSelection
+from .export_file import write_output
 
 if TYPE_CHECKING:
     from ...project.dotenv.delivery import DotenvDelivery
@@ -87,28 +88,6 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         text, notes = "", [f"wrote {options.output}", *notes]
     document = None if options.format in (_GITHUB, _SYSTEMD) else lambda: values
     return Result(document, text=text.removesuffix("\n") if text else None, note=notes)
-
-
-def write_output(options: Options, text: str) -> None:
-    """Write the private file of ``--output``.
-
-    Raises:
-        ConflictError: it exists, and ``--force`` was not given.
-    """
-    from ...system.files.modes import warn_unless_private
-    from ...system.files.private import create_atomically
-    from ...system.files.writing import write_atomically
-
-    assert options.output is not None
-    raw = text.encode("utf-8", "backslashreplace")
-    if options.force:
-        write_atomically(options.output, raw, 0o600)
-    elif not create_atomically(options.output, raw):
-        raise ConflictError(
-            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
-        )
-    if options.secrets or options.all:
-        warn_unless_private(options.output)
 
 
 def _export(session: Session, options: Options, selection: VariableSelection) -> tuple[dict[str, str], str, list[str]]:

@@ -21,7 +21,7 @@ from ...errors import (
 from ...model import Ref, Secret
 from ..exports.managers import MANAGER_FORMATS, MANAGERS, ExportedEntry, PasswordManager, describe_steam_seed
 from ..exports.seeds import find_seed
-from .export import write_output
+from .export_file import write_output
 
 if TYPE_CHECKING:
     from ...cli.session import Session

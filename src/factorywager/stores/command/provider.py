@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError
 from ...model.home import config_directory
 from ...system.files.reading import FileKind, read_owned
+from ..provider import NAMES
 from .config import StoreCommands, parse_store_commands
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class CommandProvider:
         return (CommandStore if self._commands.list is None else ListingStore)(self.name, self._commands)
 
 
-def load_command_providers(reserved: Collection[str]) -> dict[str, CommandProvider]:
+def load_command_providers() -> dict[str, CommandProvider]:
     """The providers of the user's file, by name; none if there is no such file.
 
     Raises:
@@ -66,7 +66,7 @@ def load_command_providers(reserved: Collection[str]) -> dict[str, CommandProvid
         raise ArgumentValueError(
             f"{path} is not valid TOML: {what}", hint="see docs/stores/command.md for examples"
         ) from None
-    if taken := tables.keys() & reserved:
+    if taken := tables.keys() & NAMES:
         raise ArgumentValueError(
             f"{path} defines a store with a built-in name: {min(taken)}", hint="give your store a different name"
         )

@@ -9,11 +9,11 @@ import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, ClassVar, Final
 
-from ...errors import PlatformError, UnavailableError
+from ...errors import PlatformError, TooLongError, UnavailableError
 from ...flow import Deadline, Flow, Inside, Lock
-from ...model import Ref
+from ...model import Ref, Secret
 from ...system.bus.connection import Bus
 from ...system.bus.opening import batch_first_calls
 from ...system.bus.requests import CURRENT_LOOP, BusCall, ConnectBus
@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 
 # Calls sent together; half of what may be unanswered, so that others can send as well.
 _CALLS_AT_ONCE = dbus.MAX_PENDING_CALLS // 2
+
+_MAX_ARRAY_SIZE: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
 
 
 class KeyringConnection:
@@ -303,3 +305,19 @@ def _open_session(
         if dbus.error_name(described) is None:
             daemon = daemon.identify_by_interface(dbus.body(described, "s")[0])
     return session, key, dbus.sender(opened), daemon
+
+
+def encrypt_value(connection: KeyringConnection, value: Secret) -> api.Ciphertext:
+    """A value as it travels."""
+    try:
+        vector, ciphertext = connection.key.encrypt(value)
+    except ValueError:  # the collector has wiped the key before a `__del__` that still writes
+        raise StaleSessionError("the session key is no longer available") from None
+    secret = api.Ciphertext(connection.session, vector, ciphertext, connection.daemon.content_type(value))
+    if len(secret.value) > _MAX_ARRAY_SIZE:
+        raise TooLongError(
+            "value too long: D-Bus allows at most 64 MiB",
+            hint="keep the data in an encrypted file and store only its key",
+            store=STORE,
+        )
+    return secret

@@ -16,6 +16,7 @@ from ...model import Ref, Secret
 from ...model.home import data_home
 from ...model.ref import DOCTOR
 from . import messages as api
+from .connection import encrypt_value
 from .conversation import Conversation
 
 _PROBE: Final = Ref(DOCTOR, "backslash")
@@ -50,8 +51,6 @@ def _writes_escapes(conversation: Conversation, collection: str, path: str) -> F
 
     A backslash shows it, which costs no other entry.
     """
-    from .writes import encrypt_value
-
     yield from conversation.unlock([collection])
     secret = encrypt_value(conversation.connection, Secret(b"\\"))
     item, _ = api.parse_object_and_prompt((yield from conversation.ask(api.create_item(collection, _PROBE, secret))))

@@ -37,10 +37,6 @@ _OVERWRITE_SIZES: Final = (15, 31, 127, 143, 271, 287)
 _OVERWRITE_COUNT: Final = 256  # blocks of each size
 
 
-class BadCiphertextError(ValueError):
-    """The ciphertext was not made with this session's key; the message never quotes it."""
-
-
 class AmbiguousKeyError(ValueError):
     """The shared secret begins with a zero byte, which some daemons drop: the other side may have another key."""
 

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from ...model import Secret
 from ...model.locked import LockedBuffer
-from .session import BadCiphertextError
+from .translate import BadCiphertextError
 
 _KEY_BYTES: Final = 16
 _BLOCK: Final = 16

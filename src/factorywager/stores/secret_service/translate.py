@@ -125,3 +125,7 @@ def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a t
         store=STORE,
         native=name,
     )
+
+
+class BadCiphertextError(ValueError):
+    """The ciphertext was not made with this session's key; the message never quotes it."""

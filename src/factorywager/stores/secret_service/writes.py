@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
 
 from ...errors import (
     InteractionNotAllowedError,
     LockedError,
     PlatformError,
     StoreError,
-    TooLongError,
     UnavailableError,
 )
 from ...flow import Deadline, Flow
@@ -18,7 +16,7 @@ from ...model import Ref, Secret
 from ...system.bus.wire import conversation as dbus
 from ...system.bus.wire.received import IncomingMessage
 from . import messages as api
-from .connection import KeyringConnection
+from .connection import KeyringConnection, encrypt_value
 from .conversation import Conversation
 from .daemon import EXPOSE_HINT
 from .items import Matches, delete_item, unlock_default_for_search
@@ -28,8 +26,6 @@ _NO_COLLECTION_HINT = (
     "log in to your desktop to create one, or use the vault (FACTORYWAGER_STORE=vault); on a "
     "headless machine you can also run `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`"
 )
-
-_MAX_ARRAY_SIZE: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
 
 
 def write_each(
@@ -232,22 +228,6 @@ def _write_to_keepassxc(conversation: Conversation, collection: str, ref: Ref, v
     yield from conversation.ask(api.set_secret(item, secret))
     for twin in twins:
         yield from delete_item(conversation, twin)
-
-
-def encrypt_value(connection: KeyringConnection, value: Secret) -> api.Ciphertext:
-    """A value as it travels."""
-    try:
-        vector, ciphertext = connection.key.encrypt(value)
-    except ValueError:  # the collector has wiped the key before a `__del__` that still writes
-        raise StaleSessionError("the session key is no longer available") from None
-    secret = api.Ciphertext(connection.session, vector, ciphertext, connection.daemon.content_type(value))
-    if len(secret.value) > _MAX_ARRAY_SIZE:
-        raise TooLongError(
-            "value too long: D-Bus allows at most 64 MiB",
-            hint="keep the data in an encrypted file and store only its key",
-            store=STORE,
-        )
-    return secret
 
 
 def _make_unsafe_name_error() -> PlatformError:

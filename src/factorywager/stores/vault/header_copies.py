@@ -22,8 +22,8 @@ from ...flow import Deadline, Flow, Work
 from ...model import Ref
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...system.files.private import create_atomically, create_private, make_directory, read_private
-from .home import parse_generation
+from ...system.files.private import create_private, make_directory, read_private
+from ...system.files.writing import create_atomically
 from .translate import FAILURES
 from .wire import (
     KEY_BYTES,
@@ -35,6 +35,7 @@ from .wire import (
     decode_hex_key,
     encode_copy,
     encode_header,
+    parse_generation,
     unwrap,
     wrap,
 )

@@ -23,14 +23,9 @@ from ...model.home import default_home
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
-from ...system.files.private import (
-    check_status,
-    create_atomically,
-    create_private,
-    discard,
-    make_directory,
-    read_private,
-)
+from ...system.files.descriptor import check_status
+from ...system.files.private import create_private, discard, make_directory, read_private
+from ...system.files.writing import create_atomically
 from .translate import FAILURES, translate
 from .wire import (
     KEY_BYTES,
@@ -39,11 +34,11 @@ from .wire import (
     VaultHeader,
     decode_header,
     encode_header,
+    parse_generation,
     random_key,
 )
 
 _HEADER = "vault.header"
-_KINDS = ("db", "db-journal", "key", "copy", "header")
 
 # Distinguishes a file from its successor of the same name.
 FileIdentity: TypeAlias = tuple[int, int, int, int]
@@ -289,17 +284,6 @@ class VaultDirectory:
         except OSError:
             return False
         return True
-
-
-def parse_generation(name: str) -> str | None:
-    """The generation whose file has this name; ``None`` for a name that this program gives to no file.
-
-    Programs that synchronize folders, and people, keep copies of a database under similar names.
-    """
-    begin, _, rest = name.partition(".")
-    kind, _, draft = rest.partition(".")  # a draft's name ends with 16 digits (`create_atomically`)
-    is_own = begin.startswith("vault-") and len(begin) == 38 and kind in _KINDS and len(draft) in (0, 16)
-    return begin[6:] if is_own else None
 
 
 def read_key_file(path: str) -> LockedBuffer | None:

@@ -23,7 +23,7 @@ from ...flow.fork_guard import fork_guard
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import VAULT
-from ...system.files.private import create_atomically, create_private, discard
+from ...system.files.private import create_private, discard
 from ..provider import open_native
 from .home import VaultDirectory, read_key_file, read_or_create_key
 from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
@@ -187,6 +187,8 @@ class VaultKeys:
             )
 
     def _write_key_file(self, name: str, key: LockedBuffer, *, made: bool) -> None:
+        from ...system.files.writing import create_atomically
+
         if not os.path.isabs(name):
             create_private(self._home.file(name), key.view, FAILURES)
         elif made:

@@ -10,8 +10,8 @@ import os
 
 from ...errors import ConflictError
 from . import header_copies
-from .home import VaultDirectory, parse_generation
-from .wire import STORE, VaultHeader
+from .home import VaultDirectory
+from .wire import STORE, VaultHeader, parse_generation
 
 ADVICE = "merge its secrets into the vault (see docs/stores/vault.md), then delete it"
 

@@ -48,6 +48,8 @@ MAX_HEADER_SIZE = 16 * 1024  # bytes
 # two cores), and the pool does not survive a fork.
 _LANES = 1
 
+_KINDS = ("db", "db-journal", "key", "copy", "header")
+
 
 class Mode(StrEnum):
     """Where the key that decrypts the master key comes from."""
@@ -400,3 +402,14 @@ class ValueCipher:
 def _prefix_length(text: str) -> bytes:
     part = text.encode()
     return len(part).to_bytes(8, "big") + part
+
+
+def parse_generation(name: str) -> str | None:
+    """The generation whose file has this name; ``None`` for a name that this program gives to no file.
+
+    Programs that synchronize folders, and people, keep copies of a database under similar names.
+    """
+    begin, _, rest = name.partition(".")
+    kind, _, draft = rest.partition(".")  # a draft's name ends with 16 digits (`create_atomically`)
+    is_own = begin.startswith("vault-") and len(begin) == 38 and kind in _KINDS and len(draft) in (0, 16)
+    return begin[6:] if is_own else None

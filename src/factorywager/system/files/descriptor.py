@@ -7,11 +7,13 @@ import os
 import stat
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Final, Literal, TypeAlias
 
 from ...errors import (
     CLOSE_FILES,
     AccessDeniedError,
+    FactoryWagerError,
     NotFoundError,
     PlatformError,
     StorageFullError,
@@ -78,7 +80,6 @@ class FileErrors(NamedTuple):
             return diagnose_lockout(path, self.store)
         if act != "use":
             return None
-        from .private import check_status
 
         for each in (path, os.path.dirname(path)):  # the second, if it cannot be looked into
             try:
@@ -362,3 +363,53 @@ def may_write(descriptor: int) -> bool:
     import fcntl
 
     return fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
+
+
+def check_status(found: os.stat_result, path: str, failures: FileErrors = PLAIN) -> None:
+    """Refuse a file or directory of this status if others may use it.
+
+    Raises:
+        AccessDeniedError: another user owns it, or others may read or write it.
+    """
+    if sys.platform == "win32":
+        return  # st_mode means nothing there; the access list of the user's profile keeps others out
+    if found.st_uid != os.geteuid():
+        raise AccessDeniedError(
+            f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
+            hint=_format_owner_hint(found.st_uid, os.geteuid(), path),
+            store=failures.store,
+        )
+    if found.st_mode & 0o077:
+        from .modes import advise_chmod
+
+        raise AccessDeniedError(
+            f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
+            hint=advise_chmod(path, _format_chmod_hint(found, path)),
+            store=failures.store,
+        )
+
+
+def _format_chmod_hint(found: os.stat_result, path: str) -> str:
+    """The command that keeps other users out of a file.  All that is in this program's home must be private."""
+    from shlex import quote
+
+    from ...model.home import default_home
+
+    with suppress(FactoryWagerError):
+        home = default_home()
+        if f"{path}{os.sep}".startswith(f"{home}{os.sep}"):
+            return f"chmod -R go= {quote(home)}"
+    return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
+
+
+def _format_owner_hint(owner: int, user: int, path: str) -> str:
+    """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
+    own = "or set FACTORYWAGER_HOME to a directory that you own"
+    if user == 0:
+        return f"run the command as user {owner} without sudo, {own}"
+    from shlex import quote
+
+    above = os.path.dirname(path)
+    if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
+        path = above
+    return f"run `sudo chown -R {user} {quote(path)}`, {own}"

@@ -9,8 +9,7 @@ import sys
 from contextlib import suppress
 from time import sleep
 
-from ...errors import AccessDeniedError, FactoryWagerError
-from .descriptor import CREATE, PLAIN, READ_NO_LINK, FileErrors, flush_file, read_now
+from .descriptor import CREATE, PLAIN, READ_NO_LINK, FileErrors, check_status, flush_file, read_now
 
 _TRIES, _PAUSE = 20, 0.01  # seconds
 
@@ -174,30 +173,6 @@ def create_private(path: str, data: bytes | memoryview, failures: FileErrors = P
     os.close(descriptor)
 
 
-def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> bool:
-    """Create a private file atomically, so that other programs never see it half-written.
-
-    Returns:
-        ``False``, with nothing changed, if there is such a file.
-    """
-    from .exchange import rename_no_replace, sync_directory
-
-    draft = f"{path}.{os.urandom(8).hex()}"
-    try:
-        create_private(draft, data, failures)
-        rename_no_replace(draft, path)
-        sync_directory(os.path.dirname(path))
-    except FileExistsError:
-        discard(draft)
-        return False
-    except BaseException as error:  # Ctrl-C too
-        discard(draft)
-        if isinstance(error, OSError):
-            raise failures.translate(error, path, "use") from None
-        raise
-    return True
-
-
 def _open_to_read(path: str) -> int:
     """Windows refuses to open a file in the moment in which another thread or program gives it its name."""
     if os.name == "nt":
@@ -271,56 +246,6 @@ def _check_regular(found: os.stat_result) -> None:
     """
     if not stat.S_ISREG(found.st_mode):
         raise OSError(errno.EINVAL, "not a regular file")
-
-
-def check_status(found: os.stat_result, path: str, failures: FileErrors = PLAIN) -> None:
-    """Refuse a file or directory of this status if others may use it.
-
-    Raises:
-        AccessDeniedError: another user owns it, or others may read or write it.
-    """
-    if sys.platform == "win32":
-        return  # st_mode means nothing there; the access list of the user's profile keeps others out
-    if found.st_uid != os.geteuid():
-        raise AccessDeniedError(
-            f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
-            hint=_format_owner_hint(found.st_uid, os.geteuid(), path),
-            store=failures.store,
-        )
-    if found.st_mode & 0o077:
-        from .modes import advise_chmod
-
-        raise AccessDeniedError(
-            f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
-            hint=advise_chmod(path, _format_chmod_hint(found, path)),
-            store=failures.store,
-        )
-
-
-def _format_chmod_hint(found: os.stat_result, path: str) -> str:
-    """The command that keeps other users out of a file.  All that is in this program's home must be private."""
-    from shlex import quote
-
-    from ...model.home import default_home
-
-    with suppress(FactoryWagerError):
-        home = default_home()
-        if f"{path}{os.sep}".startswith(f"{home}{os.sep}"):
-            return f"chmod -R go= {quote(home)}"
-    return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
-
-
-def _format_owner_hint(owner: int, user: int, path: str) -> str:
-    """The hint for a file of another user.  Root must not take it from its owner, who would be locked out."""
-    own = "or set FACTORYWAGER_HOME to a directory that you own"
-    if user == 0:
-        return f"run the command as user {owner} without sudo, {own}"
-    from shlex import quote
-
-    above = os.path.dirname(path)
-    if os.path.isdir(above) and os.stat(above).st_uid == user:  # then everything in it should be this user's
-        path = above
-    return f"run `sudo chown -R {user} {quote(path)}`, {own}"
 
 
 def discard(path: str) -> None:

@@ -13,7 +13,7 @@ from typing import Final
 from ...errors import ArgumentValueError, ConflictError
 from .descriptor import APPEND, CREATE, PLAIN, FileErrors, flush_file, read_at
 from .exchange import rename_no_replace, replace, sync_directory
-from .private import discard, require_write_access, write_all
+from .private import create_private, discard, require_write_access, write_all
 
 # Linux only; elsewhere this is a directory that is opened for writing, which fails (EISDIR).
 _NAMELESS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
@@ -166,3 +166,25 @@ def append(path: str, data: bytes, failures: FileErrors = PLAIN) -> None:
             os.close(descriptor)
     except OSError as error:
         raise failures.translate(error, path, "write to") from None
+
+
+def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> bool:
+    """Create a private file atomically, so that other programs never see it half-written.
+
+    Returns:
+        ``False``, with nothing changed, if there is such a file.
+    """
+    draft = f"{path}.{os.urandom(8).hex()}"
+    try:
+        create_private(draft, data, failures)
+        rename_no_replace(draft, path)
+        sync_directory(os.path.dirname(path))
+    except FileExistsError:
+        discard(draft)
+        return False
+    except BaseException as error:  # Ctrl-C too
+        discard(draft)
+        if isinstance(error, OSError):
+            raise failures.translate(error, path, "use") from None
+        raise
+    return True

@@ -17,7 +17,8 @@ from ....migration.importing.gathering import gather_input
 from ....migration.importing.planning import FolderPlan, ImportContext
 from ....migration.importing.targets import ServiceDefaults
 from ....migration.mcp.configs import parse_config
-from ....migration.mcp.planning import name_service, plan_mcp_import
+from ....migration.mcp.names import name_service
+from ....migration.mcp.planning import plan_mcp_import
 from ....migration.mcp.tokens import find_tokens
 from ....migration.mcp.wrapping import McpLauncher
 from ....migration.migrations import MigrationJob

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....model import Info, Ref
 from ....model.ref import entry_name
-from ....model.shell import format_entry_arguments, quote_argument
+from ....model.reference import format_entry_arguments
+from ....model.shell import quote_argument
 from ..attention import AttentionItem, AttentionReason, find_attention_items
 
 if TYPE_CHECKING:

@@ -22,7 +22,7 @@ from ....project.generation import generate_random, generate_value
 from ...results import Result
 from ..first_line import has_several_lines, is_pass_entry, replace_first_line
 from ..naming import find_named_declaration
-from .set import store_value
+from .storing import store_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -18,8 +18,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....model import Secret
-from ....model.ref import describe_store
-from ....stores.store import Options as StoreOptions
 from ...options import (
     ClipboardOptions,
     ConfirmedOptions,
@@ -32,10 +30,9 @@ from ...options import (
 )
 from ...results import Result
 from ...session import Session
-from ...terminal.secret_input import read_secret
 from ...times import parse_future_time
-from ..labels import label_secret
-from ..naming import find_project, find_variable, resolve_for_storing
+from ..naming import resolve_for_storing
+from .storing import read_value, store_value
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -78,7 +75,7 @@ def run(session: Session, options: Options) -> Result[Stored]:
     from .declaring import PendingDeclaration, advise_sharing
 
     # the hidden prompt comes first, so that no secret is pasted where it is visible
-    value = options.value if _may_generate(options) else _read(session, options.value, ref)
+    value = options.value if _may_generate(options) else read_value(session, options.value, ref)
     declaring = PendingDeclaration.plan(session, options.name, ref)
     result = _store_or_generate(session, options, ref, value)
     if declaring is not None:
@@ -96,36 +93,3 @@ def _store_or_generate(session: Session, options: Options, ref: Ref, value: str 
 
         return store_generated(session, options, ref)
     return store_value(session, options, ref, value, options.expires)
-
-
-def _read(session: Session, given: str | None, ref: Ref) -> Secret:
-    return read_secret(session, given, f"Value for {find_variable(session, ref) or ref.name}")
-
-
-def store_value(
-    session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
-) -> Result[Stored]:
-    """Store one value, wherever it comes from."""
-    value = given if isinstance(given, Secret) else _read(session, given, ref)
-    has_manifest = find_project(session, ref.service) is not None
-    if has_manifest:
-        from ..declaration_rules import warn_if_invalid
-
-        warn_if_invalid(session, ref, value)
-    session.confirm_replacing({ref: value})
-    operations = session.operations.declared() if session.in_project or has_manifest else session.operations
-    session.run(operations.set(ref, value, StoreOptions(expires=expires)))
-    if has_manifest:
-        from ..remaining_values import warn_if_unused
-
-        warn_if_unused(session, ref)
-    return Result(
-        lambda: {
-            "service": ref.service,
-            "name": ref.name,
-            "store": session.store,
-            "stored": not options.dry_run,
-            "dry_run": options.dry_run,
-        },
-        note=f"{options.tense('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
-    )

@@ -13,7 +13,7 @@ from ...options import ConfirmedOptions, optional
 from ...results import Result
 from ...session import Session
 from ..naming import resolve_fixed_name
-from .set import store_value
+from .storing import store_value
 
 if TYPE_CHECKING:
     from ...documents import Stored

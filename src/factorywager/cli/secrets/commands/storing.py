@@ -1,0 +1,54 @@
+"""Read and store one value, for `set` and `store-token`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....model import Secret
+from ....model.ref import describe_store
+from ....stores.store import Options as StoreOptions
+from ...options import ConfirmedOptions
+from ...results import Result
+from ...session import Session
+from ...terminal.secret_input import read_secret
+from ..labels import label_secret
+from ..naming import find_project, find_variable
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from ....model import Ref
+    from ...documents import Stored
+
+
+def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
+    return read_secret(session, given, f"Value for {find_variable(session, ref) or ref.name}")
+
+
+def store_value(
+    session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
+) -> Result[Stored]:
+    """Store one value, wherever it comes from."""
+    value = given if isinstance(given, Secret) else read_value(session, given, ref)
+    has_manifest = find_project(session, ref.service) is not None
+    if has_manifest:
+        from ..declaration_rules import warn_if_invalid
+
+        warn_if_invalid(session, ref, value)
+    session.confirm_replacing({ref: value})
+    operations = session.operations.declared() if session.in_project or has_manifest else session.operations
+    session.run(operations.set(ref, value, StoreOptions(expires=expires)))
+    if has_manifest:
+        from ..remaining_values import warn_if_unused
+
+        warn_if_unused(session, ref)
+    return Result(
+        lambda: {
+            "service": ref.service,
+            "name": ref.name,
+            "store": session.store,
+            "stored": not options.dry_run,
+            "dry_run": options.dry_run,
+        },
+        note=f"{options.tense('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
+    )

@@ -1,0 +1,31 @@
+"""Write the file of `fw export --output`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...errors import ConflictError
+
+if TYPE_CHECKING:
+    from .export import Options
+
+
+def write_output(options: Options, text: str) -> None:
+    """Write the private file of ``--output``.
+
+    Raises:
+        ConflictError: it exists, and ``--force`` was not given.
+    """
+    from ...system.files.modes import warn_unless_private
+    from ...system.files.writing import create_atomically, write_atomically
+
+    assert options.output is not None
+    raw = text.encode("utf-8", "backslashreplace")
+    if options.force:
+        write_atomically(options.output, raw, 0o600)
+    elif not create_atomically(options.output, raw):
+        raise ConflictError(
+            f"{options.output} already exists", hint="choose another file, or add --force to overwrite it"
+        )
+    if options.secrets or options.all:
+        warn_unless_private(options.output)
