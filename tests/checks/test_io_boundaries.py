@@ -67,11 +67,11 @@ def imports(tree: ast.Module, module: str) -> bool:
     )
 
 
-def test_files_are_opened_replaced_and_synced_in_one_room() -> None:
+def test_files_are_opened_replaced_and_synced_in_one_place() -> None:
     assert {name for name, tree in trees(IMPORTS_OS).items() if calls(tree, FILE_CALLS)} == MAY_OPEN
 
 
-def test_programs_are_started_in_one_room() -> None:
+def test_programs_are_started_in_one_place() -> None:
     assert {name for name, tree in trees("subprocess").items() if imports(tree, "subprocess")} == MAY_START
 
 
@@ -79,7 +79,7 @@ def test_forks_are_heard_of_in_one_place() -> None:
     assert {name for name, tree in trees(IMPORTS_OS).items() if calls(tree, FORK_CALLS)} == MAY_FORK
 
 
-def test_what_is_looked_for_would_be_found() -> None:
+def test_the_search_detects_a_violation() -> None:
     for text in ("import os\nos.open('x', 0)", "from os import replace", "import os\nf = os.fsync", "os.O_RDWR"):
         assert calls(ast.parse(text), FILE_CALLS), text
     for text in ("import subprocess", "from subprocess import run", "if 1:\n import subprocess as s"):

@@ -56,7 +56,7 @@ def test_what_users_install_is_permissive() -> None:
     assert _strange(closure(*extras)) == {}
 
 
-def test_the_one_that_is_not_is_an_extra_that_says_so() -> None:
+def test_the_only_copyleft_package_is_a_documented_extra() -> None:
     brought = closure("keepass") - closure()
     assert set(_strange(brought)) == COPYLEFT
     readme = (ROOT / "README.md").read_text()

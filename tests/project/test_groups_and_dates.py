@@ -50,7 +50,7 @@ def test_setup_asks_for_what_a_groups_rule_demands(command: CommandLine) -> None
     }
 
 
-def test_what_a_person_types_at_each_run_is_missing_only_then(command: CommandLine) -> None:
+def test_a_prompted_value_is_missing_for_run_but_not_for_check(command: CommandLine) -> None:
     _begun(command, _GROUP.partition("[groups]")[0].replace("[secrets.TOKEN]\n[secrets.KEY]\n", ""))
     assert command("check").status == 0
     done = command("run", "--", "true")
@@ -129,7 +129,7 @@ def test_a_password_that_git_keeps_serves_an_allowed_project(command: CommandLin
         ({"rotate_after": "90d"}, None, None, None),
     ],
 )
-def test_a_policy_gives_a_date(
+def test_the_due_date_follows_the_rotation_policy(
     said: dict[str, str], modified: str | None, expires: str | None, expected: str | None
 ) -> None:
     def day(text: str | None) -> datetime | None:

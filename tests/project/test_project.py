@@ -50,7 +50,7 @@ def _names(directory: Path, *named: str, environment: Mapping[str, str] | None =
     return list(_load(directory, *named, environment=environment).manifest.declarations)
 
 
-def test_files_from_the_repositorys_root_down_hold_together(repository: Path) -> None:
+def test_manifests_are_merged_from_the_repository_root_down(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + '[secrets.A]\nabout = "root"\n[secrets.B]\n')
     _write(repository / "api/factorywager.toml", '[secrets.A]\nabout = "api"\n[secrets.C]\n')
     (repository / "api/src").mkdir()
@@ -109,7 +109,7 @@ def test_pyproject_serves_too_and_both_in_one_directory_are_an_error(repository:
         _load(repository)
 
 
-def test_what_is_extended_holds_below_and_is_read_once(repository: Path) -> None:
+def test_an_extended_manifest_is_read_once_and_can_be_overridden(repository: Path) -> None:
     for name in ("left", "right"):
         _write(repository / name / "factorywager.toml", f'[project]\nextends = ["../base"]\n[secrets.{name.upper()}]\n')
     _write(repository / "base/factorywager.toml", '[secrets.BASE]\nabout = "base"\n')
@@ -172,7 +172,7 @@ def test_parts_of_a_repository_share_its_entries_and_not_their_own(repository: P
     assert resolve("SHARED", directory=repository / "web", secrets=store) == "of all"
 
 
-def test_a_project_that_gets_another_service_has_no_longer_the_one_before(repository: Path) -> None:
+def test_a_profile_file_replaces_the_service(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[profiles.dev]\n[secrets.A]\n")
     _write(repository / "factorywager.dev.toml", '[project]\nservice = "org.p"\n')
     manifest = _load(repository, "dev").manifest
@@ -195,7 +195,7 @@ def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) ->
         ("circle", "circle/factorywager.toml:2:12: circular extends: factorywager.toml already extends this file"),
     ],
 )
-def test_what_cannot_be_extended(repository: Path, extends: str, message: str) -> None:
+def test_an_invalid_extends_is_rejected(repository: Path, extends: str, message: str) -> None:
     (repository / "empty").mkdir()
     _write(repository / "circle/factorywager.toml", '[project]\nextends = [".."]\n')
     _write(repository / "factorywager.toml", f'[project]\nname = "p"\nextends = ["{extends}"]\n')

@@ -26,7 +26,7 @@ def _project(file: Path) -> Project:
     return load_project(str(file.parent), (), os.environ, "1.4.0")
 
 
-def test_what_was_allowed_holds_until_it_changes(file: Path) -> None:
+def test_a_project_stays_allowed_until_it_changes(file: Path) -> None:
     with pytest.raises(AccessDeniedError, match="is not trusted yet, so web does not start"):
         Trust().require(_project(file), "web does not start")
     assert Trust().allow(_project(file))
@@ -41,7 +41,7 @@ def test_what_was_allowed_holds_until_it_changes(file: Path) -> None:
     assert Trust().is_allowed(_project(file))  # as it was again
 
 
-def test_deny_takes_everything_back(file: Path) -> None:
+def test_deny_revokes_all_permissions(file: Path) -> None:
     assert not Trust().deny(_project(file))
     Trust().allow(_project(file))
     assert Trust().deny(_project(file))

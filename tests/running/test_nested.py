@@ -87,7 +87,7 @@ def test_a_value_that_passes_through_another_run_stays_replaceable(projects: Com
     assert show(projects) == BLOG
 
 
-def test_the_callers_value_stays_the_callers(projects: CommandLine) -> None:
+def test_a_variable_set_by_the_caller_survives_nested_runs(projects: CommandLine) -> None:
     enter(projects, env={"DATABASE_URL": "of-ci"})
     move(projects, "blog")
     assert show(projects) == "of-ci"

@@ -135,7 +135,7 @@ def test_nothing_leaks_is_lost_or_altered_at_length(kind: str) -> None:
     _holds_for(kind, often(10_000))
 
 
-def test_a_beginning_is_shown_after_a_pause_and_a_longer_one_is_not() -> None:
+def test_only_a_short_prefix_of_a_secret_is_flushed_after_a_pause() -> None:
     for begun, seen in ((b"pas", b"pas"), (b"passw", b"")):
         source, inner = os.pipe()
         read, target = os.pipe()

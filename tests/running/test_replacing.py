@@ -140,7 +140,7 @@ def test_an_environment_that_is_not_text_arrives_as_it_is(command: CommandLine) 
 
 
 @pytest.mark.parametrize("given", ["-", "."])
-def test_a_file_that_cannot_be_one_is_refused(command: CommandLine, given: str) -> None:
+def test_an_unusable_env_file_is_rejected(command: CommandLine, given: str) -> None:
     done = command("run", "--env-file", given, "--", "true", stdin=b"A=b\n")
     assert done.status == 2
 

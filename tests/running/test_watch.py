@@ -158,7 +158,7 @@ def test_a_named_command_says_how_it_is_watched(project: CommandLine, start: Sta
 
 
 @pytest.mark.long
-def test_a_command_can_be_informed_instead(project: CommandLine, start: Start) -> None:
+def test_a_command_can_get_a_signal_instead_of_a_restart(project: CommandLine, start: Start) -> None:
     program = (
         "import os, select, signal\n"
         "def say(*_): os.write(1, f\"{os.getpid()} {open(os.environ['API_TOKEN']).read()}\\n\".encode())\n"

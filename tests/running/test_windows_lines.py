@@ -29,7 +29,7 @@ def test_an_argument_of_a_batch_file(word: str, written: str) -> None:
     assert line == rf'cmd.exe /e:ON /v:OFF /d /c ""C:\made up\x.cmd" {written}"'
 
 
-def test_the_batch_file_itself_is_no_variable() -> None:
+def test_percent_signs_in_a_batch_files_path_are_escaped() -> None:
     assert (
         build_command_line(r"C:\%PATH%\x.cmd", ["x"]) == r'cmd.exe /e:ON /v:OFF /d /c ""C:\%%cd:~,%PATH%%cd:~,%\x.cmd""'
     )
@@ -37,7 +37,7 @@ def test_the_batch_file_itself_is_no_variable() -> None:
 
 @pytest.mark.parametrize("ending", ["cmd", "BAT", "cmd. ."])  # Windows drops dots and spaces at a name's end
 @pytest.mark.parametrize("sign", ["\n", "\r", "\0"])
-def test_what_cannot_be_said_is_refused_by_its_place(ending: str, sign: str) -> None:
+def test_an_unquotable_argument_is_rejected_by_position(ending: str, sign: str) -> None:
     with pytest.raises(PlatformError, match="argument 2 ") as caught:
         build_command_line(f"x.{ending}", ["x", "get", f"made-up{sign}& calc"])
     assert "made-up" not in str(caught.value)

@@ -108,12 +108,12 @@ WRONG: list[tuple[Any, str, str]] = [
 
 
 @pytest.mark.parametrize(("type_", "text", "value"), RIGHT)
-def test_a_value_of_its_type(type_: Any, text: str, value: object) -> None:
+def test_a_valid_value_is_accepted(type_: Any, text: str, value: object) -> None:
     assert parse_type(type_).convert(text) == (text if value is None else value)
 
 
 @pytest.mark.parametrize(("type_", "text", "message"), WRONG)
-def test_a_value_that_is_not(type_: Any, text: str, message: str) -> None:
+def test_an_invalid_value_is_rejected(type_: Any, text: str, message: str) -> None:
     with pytest.raises(InvalidValueError, match=message.replace("(", r"\(")):
         parse_type(type_).convert(text)
 

@@ -64,7 +64,7 @@ def test_a_profile_wins_over_the_declaration_and_inherits_values_of_others() -> 
     assert (alone.services, alone.declarations["A"].required) == (["p/prod"], True)
 
 
-def test_delivery_reaches_less_and_less_far() -> None:
+def test_each_delivery_level_gets_the_right_secrets() -> None:
     manifest = _manifest(
         '[project]\nname = "p"\n'
         + "".join(f'[secrets.{d.upper()}]\ndeliver = "{d}"\n' for d in ("shell", "run", "broker", "get", "never"))
@@ -157,7 +157,7 @@ def test_a_users_own_file_holds_sources_and_defaults_only() -> None:
         ("[secrets.A]\n[secrets.A]\n", ["f.toml:2:11: invalid TOML: cannot declare this table twice"]),
     ],
 )  # fmt: skip
-def test_a_mistake_in_one_file_has_its_place(text: str, wanted: list[str]) -> None:
+def test_an_error_in_one_file_has_its_position(text: str, wanted: list[str]) -> None:
     assert _problems(text) == wanted
 
 
@@ -187,7 +187,7 @@ def test_a_mistake_in_one_file_has_its_place(text: str, wanted: list[str]) -> No
         ('[profiles]\na = { inherits = ["b"] }\n', "4:19: unknown profile 'b'"),
     ],
 )  # fmt: skip
-def test_a_mistake_of_the_whole_has_its_place(text: str, wanted: str) -> None:
+def test_an_error_in_the_merged_manifest_has_its_position(text: str, wanted: str) -> None:
     assert f"f.toml:{wanted}" in _problems(f'[project]\nname = "p"\n{text}')
 
 
@@ -293,7 +293,7 @@ def test_a_hundred_thousand_mutated_files() -> None:
     _survives(often(100_000))
 
 
-def test_a_file_in_utf_16_is_told_how_it_becomes_text() -> None:
+def test_a_utf_16_file_gets_a_conversion_hint() -> None:
     found = parse_manifest("[project]\n".encode("utf-16"), "f.toml")
     assert isinstance(found, ManifestProblem)
     assert "found UTF-16" in str(found)

@@ -40,7 +40,7 @@ def shop(command: CommandLine) -> CommandLine:
     return command
 
 
-def test_the_example_says_what_it_says(shop: CommandLine) -> None:
+def test_the_example_parses_as_documented(shop: CommandLine) -> None:
     manifest = load_project(str(shop.directory), [], {}, "1.4.0").manifest
     assert (manifest.project, manifest.services) == ("shop-api", ["shop-api", "shared"])
     assert manifest.services_of("DB_PASSWORD") == ["shop-api"]
@@ -71,7 +71,7 @@ _PEM = f"-----BEGIN PRIVATE KEY-----\n{b64encode(b'made up').decode()}\n-----END
 
 
 @pytest.mark.long
-def test_the_example_does_what_it_says(shop: CommandLine) -> None:
+def test_the_example_runs_as_documented(shop: CommandLine) -> None:
     assert shop("allow", "--profile", "dev").status == 0  # it reads an entry of git's
     missing = {
         "LOG_LEVEL": "missing_optional",

@@ -41,7 +41,7 @@ def test_a_profile_and_a_local_file_have_requests_of_their_own(tmp_path: Path) -
     assert _requests(_project(tmp_path, "[secrets.A]\n")) == []
 
 
-def test_agents_are_said_to_get_and_reach_certain_things(tmp_path: Path) -> None:
+def test_the_agents_table_is_parsed(tmp_path: Path) -> None:
     text = '[secrets.A]\n[agents]\ngive = ["A"]\nothers = "refuse"\nhosts = ["docs.example.test"]\n'
     said = {"give": ["A"], "others": "refuse", "hosts": ["docs.example.test"]}
     assert _project(tmp_path, text).manifest.agents == said
@@ -63,7 +63,7 @@ def test_agents_are_said_to_get_and_reach_certain_things(tmp_path: Path) -> None
         ('[agents]\nfile = ["~/.agent"]\n', "6:1: unknown key 'file' in [agents]"),
     ],
 )
-def test_a_mistake_has_its_place(tmp_path: Path, text: str, problem: str) -> None:
+def test_an_error_has_its_position(tmp_path: Path, text: str, problem: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         _project(tmp_path, text)
     assert f"factorywager.toml:{problem}" in str(caught.value)
@@ -138,7 +138,7 @@ def test_a_rule_is_added_to_a_declaration_of_one_line() -> None:
     assert file.plan_request_rule("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
 
 
-def test_a_table_without_room_is_left_to_the_user() -> None:
+def test_a_nested_inline_table_must_be_edited_by_hand() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
     with pytest.raises(ConflictError, match="cannot edit the file automatically") as caught:
         file.plan_request_rule("A", _NEW)

@@ -41,7 +41,7 @@ def test_a_clone_sets_no_variable_from_which_programs_take_code(clone: CommandLi
 
 
 @pytest.mark.parametrize("name", ["AWS_CONFIG_FILE", "VAULT_ADDR", "Bao_Addr", "SSL_CERT_FILE", "FACTORYWAGER_STORE"])
-def test_nor_one_that_leads_logins_elsewhere(name: str) -> None:
+def test_a_clone_sets_no_variable_that_redirects_credentials(name: str) -> None:
     text = f'[secrets.{name}]\nsecret = false\ndefault = "made-up"\n'
     (outcome,) = Shop(text).outcomes().values()
     assert isinstance(outcome.error, AccessDeniedError), outcome
@@ -80,7 +80,7 @@ def test_a_clone_has_kubectl_run_no_program(clone: CommandLine, tmp_path: Path) 
         'chain = ["renamed"]',
     ],
 )
-def test_whichever_way_the_files_make_the_value(said: str, tmp_path: Path) -> None:
+def test_a_dangerous_variable_is_denied_from_every_source(said: str, tmp_path: Path) -> None:
     (tmp_path / "x.env").write_text("PYTHONPATH=x\n")
     sources = '[sources.files]\nkind = "file"\npath = "x.env"\n[sources.renamed]\nkind = "env"\nprefix = "THEIR_"\n'
     text = f"{sources}[secrets.PYTHONPATH]\nsecret = false\n{said}\n"
@@ -99,7 +99,7 @@ def test_what_the_user_has_set_in_the_environment_is_delivered() -> None:
     assert Shop(text).values() == {"PATH": None}
 
 
-def test_the_files_cannot_have_it_generated_into_the_store_before() -> None:
+def test_a_clone_cannot_generate_a_dangerous_value_into_the_store() -> None:
     """The first run would store a text of which the files know every character, and the second one would deliver it."""
     generated = 'generate = { kind = "password", length = 1, characters = "x" }'
     shop = Shop(f'[secrets.X]\n{generated}\n[secrets.BASH_ENV]\nname = "x"\nrequired = false\n')
@@ -121,7 +121,7 @@ def test_values_that_are_made_of_each_other_do_not_grow_without_end() -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("length", ["9999999999", "0", "-1"])
-def test_a_length_that_nobody_means_is_a_mistake(length: str, clone: CommandLine) -> None:
+def test_a_generated_length_out_of_range_is_rejected(length: str, clone: CommandLine) -> None:
     _write(clone, f'{HEAD}[secrets.A]\ngenerate = {{ kind = "hex", length = {length} }}\n')
     done = clone("run", "true")
     assert (done.status, "A: generate.length must be between 1 and 4,096" in done.err) == (2, True), done.err

@@ -147,7 +147,7 @@ def test_nothing_is_made_unless_asked(project: Path, call: Call) -> None:
     assert call("resolve", "MADE") == made
 
 
-def test_what_cannot_be_had(project: Path, call: Call, tmp_path: Path) -> None:
+def test_resolve_reports_unknown_denied_and_mistyped_requests(project: Path, call: Call, tmp_path: Path) -> None:
     with pytest.raises(ArgumentValueError) as unknown:
         call("resolve", "PROT")
     assert "did you mean PORT?" in str(unknown.value.hint)
@@ -342,7 +342,9 @@ class Neither(Settings):
         (Neither, ArgumentTypeError, "Expected a dataclass or a pydantic model"),
     ],
 )
-def test_settings_that_cannot_be(project: Path, kind: type[Settings], error: type[Exception], says: str) -> None:
+def test_invalid_settings_fail_without_showing_a_value(
+    project: Path, kind: type[Settings], error: type[Exception], says: str
+) -> None:
     with pytest.raises(error) as caught:
         kind.load()
     assert says in str(caught.value)
@@ -476,7 +478,7 @@ def test_a_class_gets_from_a_project_what_the_environment_gives_it(
     assert found.model_dump() == made().model_dump()
 
 
-def test_letters_that_count_may_differ_if_none_has_them(project: Path) -> None:
+def test_case_sensitive_settings_prefer_an_exact_match(project: Path) -> None:
     class Config(pydantic_settings.BaseSettings):
         model_config = pydantic_settings.SettingsConfigDict(case_sensitive=True)
         database_url: Secret

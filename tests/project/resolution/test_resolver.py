@@ -49,13 +49,13 @@ def test_the_first_source_that_has_it_wins() -> None:
     assert [str(each.source) for each in shop.outcomes().values()] == ["store (memory: shop/a)", "env ($B)"]
 
 
-def test_one_that_does_not_have_it_is_not_the_end() -> None:
+def test_a_source_without_the_value_is_skipped() -> None:
     shop = Shop("[secrets.A]\n", {}, {"A": "3"})
     (outcome,) = shop.outcomes().values()
     assert (outcome.value, list(map(str, outcome.tried))) == (Secret("3"), ["store (memory: shop/a) has no value"])
 
 
-def test_one_that_failed_is_the_end() -> None:
+def test_a_failed_source_stops_the_search() -> None:
     shop = Shop("[secrets.A]\n", {}, {"A": "3"}, store=Locked())
     (outcome,) = shop.outcomes().values()
     assert (outcome.status, outcome.value) == ("failed", None)
@@ -64,14 +64,14 @@ def test_one_that_failed_is_the_end() -> None:
         shop.resolver.require(shop.outcomes())
 
 
-def test_one_that_failed_is_passed_over_where_the_link_says_so() -> None:
+def test_a_failed_source_is_skipped_if_the_chain_allows_it() -> None:
     text = '[secrets.A]\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
     shop = Shop(text, {}, {"A": "3"}, store=Locked())
     with pytest.warns(UnreadableWarning, match="A: skipped store .*, which failed"):
         assert shop.values() == {"A": "3"}
 
 
-def test_an_empty_variable_is_there_and_empty() -> None:
+def test_an_empty_variable_counts_as_set() -> None:
     shop = Shop(
         "[secrets.A]\nmin_length = 1\n[secrets.B]\n[secrets.C]\ndefault = 'x'\n", {}, {"A": "", "B": "", "C": ""}
     )
@@ -160,7 +160,7 @@ def test_the_stored_form_becomes_the_delivered_one(said: str, stored: str, deliv
         ('pattern = "^sk_"', "hunter2", "does not match the `pattern`"),
     ],
 )
-def test_what_is_not_right_is_said_by_rule_and_never_by_value(said: str, stored: str, why: str) -> None:
+def test_a_validation_error_names_the_rule_and_not_the_value(said: str, stored: str, why: str) -> None:
     status, problem = _outcome(said, stored)
     assert (status, why in str(problem), "hunter2" in str(problem)) == ("invalid", True, False)
     shop = Shop(f"[secrets.A]\n{said}\n", {"a": stored})
@@ -240,7 +240,7 @@ def test_a_value_is_generated_in_its_profiles_and_where_it_can_be_kept() -> None
     }
 
 
-def test_what_cannot_be_generated_rightly_is_not_stored() -> None:
+def test_an_invalid_generated_value_is_not_stored() -> None:
     shop = Shop('[secrets.A]\ngenerate = { kind = "password", length = 8 }\nmin_length = 9\n')
     assert shop.statuses(mint=True) == {"A": "failed"}
     assert shop.stored("a") is None
@@ -263,7 +263,7 @@ def test_composed_values_need_no_delivery_of_their_inputs() -> None:
         ("generate = { kind = 'hex' }", "would_generate"),
     ],
 )
-def test_a_composed_value_is_no_better_than_its_inputs(inner: str, status: str) -> None:
+def test_a_composed_value_inherits_the_status_of_its_inputs(inner: str, status: str) -> None:
     assert Shop(f'[secrets.C]\ncompose = "x${{A}}"\n[secrets.A]\n{inner}\n').statuses("C") == {"C": status}
 
 
@@ -299,7 +299,7 @@ def test_a_person_is_asked_last_and_nothing_is_stored() -> None:
     assert shop.stored("otp") is None
 
 
-def test_who_dismisses_one_question_is_not_asked_the_next() -> None:
+def test_dismissing_one_prompt_skips_the_rest() -> None:
     asked = []
 
     def ask(declaration: object) -> Secret:

@@ -253,7 +253,7 @@ def test_a_source_can_be_another_store() -> None:
     shop.resolver.close()
 
 
-def test_a_store_that_there_is_not_has_failed() -> None:
+def test_an_unknown_store_is_a_failure() -> None:
     shop = Shop(
         '[sources.x]\nkind = "openbao"\n[secrets.A]\nchain = ["x", "env"]\n[secrets.B]\n', {"b": "1"}, {"A": "e"}
     )
@@ -295,7 +295,7 @@ def test_an_entry_can_be_a_reference_as_a_whole() -> None:
         ("x fw://", CorruptError, "character 3"),
     ],
 )
-def test_what_cannot_be_replaced_has_failed(text: str, kind: type[FactoryWagerError], says: str) -> None:
+def test_an_unresolvable_reference_is_a_failure(text: str, kind: type[FactoryWagerError], says: str) -> None:
     shop = Shop("[secrets.A]\nchain = ['env']\n", {"token": "t", "com.example.other/x": "theirs"}, {"A": text})
     error = _failure(shop)
     assert isinstance(error, kind)
@@ -331,7 +331,7 @@ def test_flows_run_side_by_side(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_one_that_fails_or_is_late_costs_only_itself(world: str) -> None:
+def test_a_failed_or_slow_flow_does_not_affect_the_others(world: str) -> None:
     def fails() -> Flow[str]:
         yield Pause(0)
         raise LockedError("locked")
@@ -351,7 +351,7 @@ def test_one_that_fails_or_is_late_costs_only_itself(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_an_error_of_nobody_is_raised(world: str) -> None:
+def test_an_unexpected_exception_propagates(world: str) -> None:
     def breaks() -> Flow[str]:
         yield Pause(0)
         raise ZeroDivisionError

@@ -21,7 +21,7 @@ from harness.servers.bus import Bus
 pytestmark = pytest.mark.external
 
 
-def test_nobody_waits_for_the_next_file_with_its_number(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_closed_connection_does_not_poll_a_reused_descriptor(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
     connection = BlockingBus.connect(Deadline(PATIENCE))
     connection.call([dbus.hello()], Deadline(PATIENCE))
     signals = connection.router.subscribe(lambda signal: False)

@@ -39,7 +39,7 @@ def test_one_holder_at_a_time_and_none_after_its_death(tmp_path: Path) -> None:
     assert path.stat().st_mode & 0o777 == 0o600
 
 
-def test_what_lies_in_its_place(tmp_path: Path) -> None:
+def test_a_link_or_directory_at_the_lock_path_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(tmp_path / "elsewhere")
     with pytest.raises(AccessDeniedError, match="symbolic link"):
         acquire(tmp_path / "link", 1)

@@ -21,7 +21,7 @@ def test_a_bare_name_is_of_the_current_directory(tmp_path: Path, monkeypatch: py
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems have no files without a name")
-def test_who_is_killed_while_he_writes_leaves_no_values(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_killed_writer_leaves_no_values(monkeypatch: pytest.MonkeyPatch) -> None:
     names: list[list[str]] = []
     sync = os.fsync
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:  # a tmpfs has such files, whatever /tmp is

@@ -26,7 +26,7 @@ MARK = b"\xef\xbb\xbf"
         (b"", b""),
     ],
 )
-def test_one_line_end_and_the_mark_are_no_part_of_it(text: bytes, value: bytes) -> None:
+def test_one_trailing_newline_and_the_bom_are_stripped(text: bytes, value: bytes) -> None:
     begin, end = find_value_span(bytearray(text) + b"behind", len(text))
     assert text[begin:end] == value
 

@@ -59,12 +59,12 @@ def test_a_request_and_its_reply(serve, client: HttpClient, drive) -> None:
     ],
     ids=["chunked", "chunked, with more", "until the end", "1.0, with bare line ends", "100", "102 and 103"],
 )
-def test_other_ways_to_send_it(serve, client: HttpClient, drive, reply: bytes) -> None:
+def test_other_body_framings_are_read(serve, client: HttpClient, drive, reply: bytes) -> None:
     server = serve(once(reply))
     assert bytes(drive(get(client, server.url)).body) == b"hello"
 
 
-def test_fields_that_are_repeated_or_go_on(serve, client: HttpClient, drive) -> None:
+def test_repeated_and_folded_headers_are_joined(serve, client: HttpClient, drive) -> None:
     fields = b"A: 1\r\nB: 2,\r\n  3\r\na:4\r\nContent-Length: 0\r\n\r\n"
     headers = drive(get(client, serve(says(b"HTTP/1.1 200 OK\r\n" + fields)).url)).headers
     assert (headers["A"], headers["b"], headers.get("C")) == ("1, 4", "2, 3", "")
@@ -125,7 +125,7 @@ def drips(server: list[WebServer], start: bytes, piece: bytes) -> Script:
     ],
     ids=["silence", "headers", "body", "chunks", "interim replies"],
 )
-def test_a_drip_ends_with_the_deadline(serve, client: HttpClient, drive, start: bytes, piece: bytes) -> None:
+def test_a_slow_response_ends_at_the_deadline(serve, client: HttpClient, drive, start: bytes, piece: bytes) -> None:
     server: list[WebServer] = []
     server.append(serve(drips(server, start, piece)))
     with under(SHORT + GRACE):

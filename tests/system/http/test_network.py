@@ -101,13 +101,13 @@ def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyP
         ("10.0.0.0/8", False),
     ],
 )
-def test_exceptions(monkeypatch: pytest.MonkeyPatch, exceptions: str, spared: bool) -> None:
+def test_no_proxy_exempts_matching_hosts(monkeypatch: pytest.MonkeyPatch, exceptions: str, spared: bool) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", exceptions)
     assert (find_proxy("Secrets.example", 443, thorough=True) is None) is spared
 
 
-def test_exceptions_that_are_addresses(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_proxy_accepts_addresses_and_networks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", "10.0.0.0/8,192.0.2.7,[2001:db8::1]:443")
     spared = ["10.1.2.3", "192.0.2.7", "2001:db8::1"]

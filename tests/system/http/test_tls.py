@@ -34,7 +34,7 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
     assert server.requests == []
 
 
-def test_a_certificate_for_another_name_that_is_known(serve, drive, tmp_path: Path) -> None:
+def test_the_expected_server_name_can_be_overridden(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server("bao.example"))
     client = HttpClient(authorities=str(authority.file), name="bao.example")
@@ -57,7 +57,7 @@ def test_a_client_certificate(serve, drive, tmp_path: Path) -> None:
     client.close()
 
 
-def test_certificate_files_that_are_not(client: HttpClient, tmp_path: Path) -> None:
+def test_a_missing_or_invalid_ca_file_is_rejected(client: HttpClient, tmp_path: Path) -> None:
     for file in (tmp_path / "absent.pem", Path(__file__)):
         with pytest.raises(ArgumentValueError):
             blocking.run(flow(get(HttpClient(authorities=str(file)), "https://127.0.0.1:1")))

@@ -307,6 +307,6 @@ def test_more_descriptors_than_select_can_take(platform: str, monkeypatch: pytes
 assert sys.platform == "linux", "/proc is what these tests look at"
 
 
-def test_one_that_was_to_go_on_and_neither_reads_nor_answers() -> None:
+def test_an_unresponsive_detached_process_times_out() -> None:
     with pytest.raises(DeadlineError, match="the background process did not respond"):
         start_detached(code("import signal; signal.pause()"), [bytes(1 << 20)], 0.2)
