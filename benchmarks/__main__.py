@@ -22,10 +22,10 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "tests")]
 
 import pages  # noqa: E402
 import pytest  # noqa: E402 - the harness reports a missing part as a skip
+from bench import Bench  # noqa: E402
 from goals import GOALS  # noqa: E402
 from judge import GOAL_HEADS, Outcome, described, goal_rows, judge, markdown  # noqa: E402
 
-from bench import Bench  # noqa: E402
 from factorywager import __version__  # noqa: E402
 from factorywager.addons.bench import report  # noqa: E402
 from factorywager.addons.bench.measure import Measurement, Rounds, SkippedCase, measure  # noqa: E402

@@ -14,14 +14,14 @@ import hiding
 import prompts
 import questions
 import remote
-import running
 import scaling
+from daemons import SERVICE, Keyring
 from projects import VALUES, Projects
 from readiness import MEMORY as WAITING
 from readiness import NOT_COMPILED, Ready
 from vaults import GROUPS, Vaults, renamed
 
-from daemons import SERVICE, Keyring
+import running
 from factorywager.addons.bench import peers
 from factorywager.addons.bench.cases import CaseSet
 from factorywager.addons.bench.launcher import Launcher

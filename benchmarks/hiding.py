@@ -11,10 +11,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from running import project
-
 from factorywager.addons.bench.launcher import Launcher
 from factorywager.addons.bench.measure import Case
+from running import project
 
 GROUPS = PIPE, SHORT, TERMINAL = (
     "500 MB of a log through a pipe",

@@ -20,6 +20,7 @@ from pathlib import Path
 sys.path.insert(1, str(Path(__file__).parent.parent / "tests"))  # the script's own directory comes first
 
 from daemons import Keyring
+
 from factorywager import AsyncSecrets
 from factorywager.stores.vault.store import VaultStore
 

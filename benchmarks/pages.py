@@ -14,13 +14,13 @@ import hiding
 import prompts
 import questions
 import remote
-import running
 import scaling
 import vaults
+from bench import COMMAND_LINE, MEMORY
 from judge import markdown
 from readiness import MEMORY as WAITING
 
-from bench import COMMAND_LINE, MEMORY
+import running
 from factorywager.addons.bench import chart, report
 from factorywager.addons.bench.measure import Measurement
 

@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
 from daemons import Keyring
+
 from factorywager.addons.bench.measure import SkippedCase
 
 VALUES: Final[Mapping[str, str]] = {f"SECRET_{number}": f"made-up-value-{number}-0123456789" for number in range(50)}

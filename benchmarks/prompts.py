@@ -11,10 +11,10 @@ from typing import Final
 
 from projects import Project, Projects
 from readiness import Ready
-from running import project
 
 from factorywager.addons.bench.measure import CaseError, SkippedCase
 from factorywager.addons.bench.worker import Worker
+from running import project
 
 GROUPS = SAME, ENTER, LEAVE = (
     "a prompt, nothing has changed",

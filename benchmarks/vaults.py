@@ -14,6 +14,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from daemons import SERVICE
+
 from factorywager.addons.bench import peers
 from factorywager.addons.bench.launcher import Launcher
 from factorywager.addons.bench.library import LIBRARY_NAME
