@@ -44,13 +44,13 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: it cannot be read or created.
     """
-    from ..system.files.writing import create_atomically
-
     path, raw = os.path.join(directory, "hook", "key"), bytearray(_KEY_SIZE)
     if read_private(path, memoryview(raw)) is not None:
         return bytes(raw)
     if not create:
         return None
+    from ..system.files.writing import create_atomically
+
     make_directory(os.path.dirname(path))
     create_atomically(path, os.urandom(_KEY_SIZE))  # another process may be first
     return read_key(directory, create=False)

@@ -16,10 +16,10 @@ from ....errors import ArgumentValueError
 from ....middleware.audit import checkpoint_storage, checkpoints, pruning
 from ....middleware.audit.switching import read_seed
 from ....system.files.writing import write_atomically
+from ...audit_log import find_log
 from ...options import DryRunOptions, option, parse_output_path
 from ...results import Result
 from ...session import Session
-from ..current import find_log
 
 if TYPE_CHECKING:
     from ....operations import Operations

@@ -18,11 +18,11 @@ from ....middleware.audit.writing import STORE
 from ....model.stored_format import StoredFormat
 from ....system.files.reading import FileKind, read_user_file
 from ....system.files.writing import write_atomically
+from ...audit_log import find_log_and_seed
 from ...options import CommonOptions, argument, option, parse_output_path
 from ...output import write
 from ...results import Result
 from ...session import Session
-from ..current import find_log_and_seed
 
 _CURSOR: Final = FileKind("an export cursor", 1 << 10)
 # ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions refuse it

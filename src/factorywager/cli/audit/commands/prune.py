@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....middleware.audit import pruning
+from ...audit_log import find_log_and_seed
 from ...options import DryRunOptions, argument
 from ...results import Result
 from ...session import Session
 from ...times import parse_past_time
-from ..current import find_log_and_seed
 
 if TYPE_CHECKING:
     from .documents import AuditPruned

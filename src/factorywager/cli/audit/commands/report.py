@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ....middleware.audit.format.event import AuditEvent
 from ....middleware.audit.verifying import verify
 from ....model.operation import Verb
+from ...audit_log import describe_verdict, find_log, read_latest_events
 from ...options import CommonOptions, option
 from ...results import Result, Table
 from ...session import Session
 from ...times import parse_past_time
-from ..current import describe_verdict, find_log, read_latest_events
 
 if TYPE_CHECKING:
     from .documents import AuditReport

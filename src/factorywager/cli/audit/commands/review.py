@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Final
 
 from ....middleware.audit.reviewing import Novelty, find_unusual_events
 from ....model.ref import escape_text
+from ...audit_log import read_events
 from ...options import CommonOptions, option
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..current import read_events
 
 if TYPE_CHECKING:
     from .documents import AuditRemark

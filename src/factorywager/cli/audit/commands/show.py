@@ -19,12 +19,12 @@ from typing import TYPE_CHECKING, Final, NoReturn
 from ....errors import ArgumentValueError
 from ....model.operation import Verb
 from ....model.ref import escape_text
+from ...audit_log import follow_events, read_latest_events
 from ...options import CommonOptions, flag, option, optional
 from ...results import Result, Table
 from ...secrets.naming import match_name
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..current import follow_events, read_latest_events
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

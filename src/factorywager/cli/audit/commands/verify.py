@@ -18,10 +18,10 @@ from ....middleware.audit.verifying import accept, verify
 from ....model.plurals import format_count
 from ....model.ref import AUDIT, describe_store
 from ....records import signing
+from ...audit_log import OpenedLog, describe_verdict, find_log
 from ...options import CommonOptions, flag, option
 from ...results import Result
 from ...session import Session
-from ..current import OpenedLog, describe_verdict, find_log
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

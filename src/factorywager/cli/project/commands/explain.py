@@ -162,7 +162,7 @@ def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | 
 
     from ....errors import FactoryWagerError
     from ....model.operation import Verb
-    from ...audit.current import read_latest_events
+    from ...audit_log import read_latest_events
 
     keeper = current.resolver(session).destination(declaration)
     refs = set() if keeper is None else {(ref.service, ref.name) for ref in keeper.list_refs(declaration)}

@@ -1,24 +1,24 @@
-"""Shared by the ``audit`` commands: the user's log, and the store that has its key."""
+"""Open and read the user's audit log, for the ``audit`` commands and `explain`."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import NotFoundError
-from ...middleware.audit.reading import LogReader
-from ...middleware.audit.reading import iter_events as events_of
-from ...middleware.audit.switching import get_log_directory, read_seed
-from ...middleware.audit.verifying import describe_witness
-from ...middleware.audit.writing import STORE, read_log_state
+from ..errors import NotFoundError
+from ..middleware.audit.reading import LogReader
+from ..middleware.audit.reading import iter_events as events_of
+from ..middleware.audit.switching import get_log_directory, read_seed
+from ..middleware.audit.verifying import describe_witness
+from ..middleware.audit.writing import STORE, read_log_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ...middleware.audit.format.event import AuditEvent
-    from ...middleware.audit.format.state import LogState
-    from ...middleware.audit.verifying import LogVerdict
-    from ...operations import Operations
-    from ..session import Session
+    from ..middleware.audit.format.event import AuditEvent
+    from ..middleware.audit.format.state import LogState
+    from ..middleware.audit.verifying import LogVerdict
+    from ..operations import Operations
+    from .session import Session
 
 
 class OpenedLog(NamedTuple):
