@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from .errors import FactoryWagerError
     from .middleware.observers import Event, Outcome
     from .model import Change, ChangeKind, Info, Ref, Secret, Version
+    from .model import __version__ as __version__
     from .model.operation import Caller
     from .stores.memory import MemoryStore
 
-__version__ = "1.5.0.dev0"
-
 _HOME = {
+    "__version__": ".model",
     "AsyncSecrets": ".aio",
     "HybridConfig": ".aio",
     "Rotation": ".aio",

@@ -14,7 +14,7 @@ from functools import partial
 
 from ..errors import FactoryWagerError, NotFoundError
 from ..flow import Flow
-from ..model import Ref
+from ..model import Ref, __version__
 from ..model.settings import Settings
 from ..operations import Operations
 from ..operations.follow import follow
@@ -60,12 +60,13 @@ def find_in_services(missing: NotFoundError, find: Callable[[str], Flow[str]]) -
 
 def _list_project_services() -> Sequence[str]:
     from ..project.project import load_project
-    from .project import program_version
 
-    profiles, version = Settings.current().profiles, program_version()
+    profiles = Settings.current().profiles
     for folder in list_search_folders(list_program_files()):
         with suppress(FactoryWagerError):
-            if found := list_declared_services(folder, partial(load_project, folder, profiles, os.environ, version)):
+            if found := list_declared_services(
+                folder, partial(load_project, folder, profiles, os.environ, __version__)
+            ):
                 return found
             if own := find_folder_service(folder):
                 return (own,)

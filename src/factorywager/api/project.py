@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ..errors import AccessDeniedError, ArgumentTypeError, BestPracticeWarning, FallbackWarning, NotFoundError, warn
 from ..flow import Deadline, Flow, Work
 from ..flow.request import DEFAULT_TIMEOUT
-from ..model import Secret
+from ..model import Secret, __version__
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Caller
 from ..model.reference import is_reference
@@ -101,7 +101,7 @@ class ProjectCall:
         from .body import make_offline_cache
 
         def found(directory: str | None) -> Project:
-            return load_project(directory, self._profiles, os.environ, program_version())
+            return load_project(directory, self._profiles, os.environ, __version__)
 
         project = discover_project(self._files, found) if self._directory is None else found(self._directory)
         for warning in project.warnings:
@@ -145,11 +145,6 @@ class ProjectCall:
         declared = [name for name in names if name not in settings]
         find = resolver.resolve_for_program if self._secrets is None else resolver.resolve_all
         return (yield from find(declared, mint=self._mint)) | settings
-
-
-def program_version() -> str:
-    """This package's version, without an import, because the package's root is above all layers."""
-    return str(sys.modules[__name__.partition(".")[0]].__dict__["__version__"])
 
 
 def resolve(name: str, where: Where) -> Flow[str]:

@@ -7,8 +7,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from .. import __version__
 from ..errors import ArgumentValueError
+from ..model import __version__
 from ..system.terminal.width import terminal_width, wrap_lines
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr

@@ -66,7 +66,7 @@ def find_checkout(start: str) -> Checkout:
 
 def load_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
     """A folder's project; ``None`` if it has none, an invalid one, or no such profile."""
-    from .. import __version__
+    from ..model import __version__
     from ..project.project import load_project
 
     try:

@@ -236,7 +236,7 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
 
 def reject_other_branch(directory: str) -> None:
     """See `Project.require_checked_out`; a directory without a valid project passes."""
-    from .. import __version__
+    from ..model import __version__
     from .project import load_project
 
     try:

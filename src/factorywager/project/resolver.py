@@ -129,7 +129,7 @@ class Resolver:
         Raises:
             NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load_project`.
         """
-        from .. import __version__
+        from ..model import __version__
         from .project import load_project
 
         def is_allowed() -> bool:

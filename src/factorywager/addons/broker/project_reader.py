@@ -10,9 +10,8 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ... import __version__
 from ...flow.blocking import run
-from ...model import Ref
+from ...model import Ref, __version__
 from ...model.operation import Caller
 from ...model.settings import Settings
 from ...operations import Operations, make_offline_middleware

@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from ... import __version__
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
+from ...model import __version__
 from ...model.named_tuple import NamedTuple
 from ...project.location import resolve_start_directory
 from ...project.manifest import profiles

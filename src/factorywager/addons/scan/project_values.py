@@ -7,10 +7,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from typing import Final
 
-from ... import __version__
 from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
 from ...flow import Flow
-from ...model import Ref, Secret
+from ...model import Ref, Secret, __version__
 from ...model.reference import SCHEME
 from ...model.settings import FORWARDED, Settings, is_behind_broker
 from ...operations import Operations

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ... import __path__ as package_path
-from ... import __version__
 from ...errors import DeadlineError, PlatformError
+from ...model import __version__
 from ..help import format_python_version, format_version
 from ..options import CommonOptions
 from ..results import Result
@@ -27,7 +27,8 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Program]:
     from ...model.build import find_build
 
-    build = find_build(package_path[0], _run_git)
+    package = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))
+    build = find_build(package, _run_git)
     document: Program = {
         "version": __version__,
         "python": format_python_version(),

@@ -36,7 +36,7 @@ def _load_current_project(session: Session) -> Project:
 
 def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
     """Read a project with other profiles than the settings', or of a different directory."""
-    from ... import __version__
+    from ...model import __version__
     from ...project.project import load_project
 
     found = load_project(directory, profiles, os.environ, __version__)

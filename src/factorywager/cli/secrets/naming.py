@@ -315,7 +315,7 @@ def _map_services(session: Session, folder: str | None = None) -> dict[str, Proj
     found: dict[str, Project] = {}
     if not may_have_project(folder or get_current_directory()):
         return found
-    from ... import __version__
+    from ...model import __version__
     from ...project.project import load_project
 
     selected = tuple(session.settings.profiles)

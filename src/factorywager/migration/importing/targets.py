@@ -8,8 +8,8 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ... import __version__
 from ...errors import ConflictError, NotFoundError
+from ...model import __version__
 from ...project.location import may_have_project
 from ...project.manifest.compiled import DotenvTable
 from ...project.manifest_file import ManifestFile, find_manifest_in

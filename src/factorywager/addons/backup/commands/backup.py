@@ -16,7 +16,6 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
-from .... import __version__
 from ....cli.options import DryRunOptions, argument, flag, option, parse_output_path, repeated
 from ....cli.output import adapt_program_name
 from ....cli.protect.sheets import MAX_SHEETS, format_sheets, new_sheets
@@ -25,6 +24,7 @@ from ....cli.results import Result
 from ....cli.session import Session
 from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ....formats.age.plugins import PluginRecipient
+from ....model import __version__
 from ....model.home import default_home
 from ....model.plurals import format_count
 from ....stores.provider import is_user_store

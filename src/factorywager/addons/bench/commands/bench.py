@@ -10,13 +10,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from .... import __version__
 from ....cli.options import DryRunOptions, option, parse_output_path
 from ....cli.output import BOLD, colorize
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....cli.terminal.interrupts import guarantee_cleanup
 from ....errors import ArgumentValueError, StoreError
+from ....model import __version__
 from ....system.files.descriptor import PLAIN
 from ....system.files.private import check_writable
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from .... import __version__
 from ....cli.output import adapt_program_name
 from ....errors import ArgumentValueError, FactoryWagerError
+from ....model import __version__
 from ....model.settings import BROKER_ENV
 from .mcp_protocol import McpServer, ToolCall
 

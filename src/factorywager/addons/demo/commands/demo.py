@@ -9,12 +9,12 @@ from __future__ import annotations
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from .... import __version__
 from ....cli.options import DryRunOptions
 from ....cli.output import BOLD, CYAN, adapt_program_name, colorize
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.terminal.interrupts import guarantee_cleanup
+from ....model import __version__
 from ....system.terminal.width import terminal_width
 from .example_project import ENTRIES, ExampleProject
 

@@ -8,12 +8,11 @@ Three fixed messages have a meaning for callers, and any other text is an error.
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ....errors import ArgumentValueError, FactoryWagerError
-from ....model import Secret
+from ....model import Secret, __version__
 from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
 
 # docker-credential-helpers, credentials/error.go
@@ -36,8 +35,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     if act == "store":
         return _parse_store_request(data)
     if act == "version":
-        version = sys.modules[__name__.partition(".")[0]].__dict__["__version__"]
-        return ToolReply(f"docker-credential-factorywager (factorywager) {version}\n".encode())
+        return ToolReply(f"docker-credential-factorywager (factorywager) {__version__}\n".encode())
     if act not in ("get", "erase"):
         raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
     server = data.decode("utf-8", "surrogateescape").strip()

@@ -15,7 +15,6 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
-from .... import __version__
 from ....cli.options import flag, option
 from ....cli.output import BOLD, STDOUT, colorize, fit_line
 from ....cli.results import Result
@@ -23,6 +22,7 @@ from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ....cli.terminal import progress as line
 from ....errors import ArgumentValueError
+from ....model import __version__
 from ....model.ref import escape_text
 from ....records import signing
 from .. import page, proof, sealing

@@ -255,7 +255,7 @@ def build_scope(session: Session, options: ScopeOptions) -> Scope:
 
 
 def _sarif(report: ScanReport, status: int) -> Any:
-    from .... import __version__
+    from ....model import __version__
     from ..sarif import build_sarif
 
     return build_sarif(__version__, _find_homepage(), document.build_document(report), status, describe_result(report))
