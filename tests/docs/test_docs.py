@@ -113,7 +113,7 @@ def test_the_architecture_names_files_that_are_there() -> None:
 def test_the_architecture_has_the_layers_that_are_enforced() -> None:
     rows = re.findall(r"^    [ |] ((?:\w+(?:/|\.py) )+)", (ROOT / "ARCHITECTURE.md").read_text(), re.M)
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
-    (layers,) = [contract["layers"] for contract in contracts if contract["type"] == "layers"]
+    (layers,) = [contract["layers"] for contract in contracts if contract.get("containers") == ["factorywager"]]
     assert [" | ".join(re.findall(r"(\w+)[/.]", row)) for row in rows] == layers
 
 

@@ -1,7 +1,7 @@
 """`Session`: the options, output, prompts and store of one run of a command.
 
-The other modules of ``cli/`` build on it, so it imports none of them except `options` and `output`. What it needs from
-them is abstract here, and implemented in `command_session`.
+The other modules of ``cli/`` build on it, so it imports only `options`, `output` and the guards. What it needs from
+the others is abstract here, and implemented in `command_session`.
 """
 
 from __future__ import annotations
