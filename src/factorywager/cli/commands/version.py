@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from typing import TYPE_CHECKING, Final
 
@@ -27,7 +26,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Program]:
     from ...model.build import find_build
 
-    package = os.path.dirname(os.path.dirname(os.path.dirname(__file__)))
+    package = sys.modules["factorywager"].__path__[0]
     build = find_build(package, _run_git)
     document: Program = {
         "version": __version__,

@@ -25,7 +25,6 @@ from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
 from ...system.files.descriptor import check_status
 from ...system.files.private import create_private, discard, make_directory, read_private
-from ...system.files.writing import create_atomically
 from .translate import FAILURES, translate
 from .wire import (
     KEY_BYTES,
@@ -333,6 +332,8 @@ def read_or_create_key(path: str) -> LockedBuffer:
     try:
         key = read_key_file(path)
         if key is None:
+            from ...system.files.writing import create_atomically
+
             create_atomically(path, fresh.view, FAILURES)
             key = read_key_file(path)
     finally:

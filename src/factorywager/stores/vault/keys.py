@@ -187,11 +187,11 @@ class VaultKeys:
             )
 
     def _write_key_file(self, name: str, key: LockedBuffer, *, made: bool) -> None:
-        from ...system.files.writing import create_atomically
-
         if not os.path.isabs(name):
             create_private(self._home.file(name), key.view, FAILURES)
         elif made:
+            from ...system.files.writing import create_atomically
+
             if not create_atomically(name, key.view, FAILURES):
                 raise _make_key_exists_error(name)
             self._created_key_files.add(name)
