@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 import sys
+from collections.abc import Iterable
 from importlib import import_module
 from types import ModuleType
 
@@ -13,18 +14,23 @@ import pytest
 from factorywager.addons.rotation import drivers
 from factorywager.errors import PlatformError
 from factorywager.formats import registry as formats
-from factorywager.stores import provider as stores
-from factorywager.stores.registry import BUILT_IN
+from factorywager.stores import provider, registry
 from factorywager.system.processes import python_argv
 
+
+def _name_modules(providers: Iterable[provider.BuiltInProvider]) -> set[str]:
+    return {each._store.partition(":")[0] for each in providers if isinstance(each._store, str)}
+
+
 _NAMED = [
-    (stores, {each._store.partition(":")[0] for each in BUILT_IN if isinstance(each._store, str)}),
+    (provider, _name_modules(provider.NATIVE)),
+    (registry, _name_modules(each for each in registry.BUILT_IN if not each.native)),
     (drivers, {name.replace("-", "_") for name in drivers.DRIVERS}),
     (formats, {getattr(each, "_general", each) for each in formats._FORMATS.values()}),
 ]
 
 
-@pytest.mark.parametrize(("module", "named"), _NAMED, ids=["stores", "drivers", "formats"])
+@pytest.mark.parametrize(("module", "named"), _NAMED, ids=["keyrings", "stores", "drivers", "formats"])
 def test_a_module_that_is_chosen_by_its_name_is_seen_to_be_imported(module: ModuleType, named: set[str]) -> None:
     """These programs read the imports of a module, also those for type checkers."""
     seen = set()

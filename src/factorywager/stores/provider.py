@@ -15,33 +15,15 @@ if TYPE_CHECKING:
     from ..model import Secret
     from ..model.settings import Settings
     from ..system.age_plugin import AgePlugin
-    from .aws.parameters import ParameterStore
-    from .azure.store import AzureStore
-    from .conjur.store import ConjurStore
     from .credential_manager.store import CredentialManagerStore
-    from .doppler.store import DopplerStore
-    from .google.store import GoogleStore
-    from .infisical.store import InfisicalStore
     from .keychain.store import KeychainStore
-    from .kubernetes.store import KubernetesStore
-    from .memory import MemoryStore
-    from .onepassword.store import OnePasswordStore
     from .secret_service.store import SecretServiceStore
     from .store import Store
 
-    # The built-in providers name them as strings, and programs such as PyInstaller bundle only what is imported.
+    # `NATIVE` names them as strings, and programs such as PyInstaller bundle only what is imported.
     _NAMED: tuple[type[Store], ...] = (
-        AzureStore,
-        ConjurStore,
         CredentialManagerStore,
-        DopplerStore,
-        GoogleStore,
-        InfisicalStore,
         KeychainStore,
-        KubernetesStore,
-        MemoryStore,
-        OnePasswordStore,
-        ParameterStore,
         SecretServiceStore,
     )
 

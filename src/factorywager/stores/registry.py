@@ -31,9 +31,31 @@ from .provider import (
 from .store import Store
 
 if TYPE_CHECKING:
+    from .aws.parameters import ParameterStore
+    from .azure.store import AzureStore
+    from .conjur.store import ConjurStore
     from .default_store import DefaultStore
+    from .doppler.store import DopplerStore
+    from .google.store import GoogleStore
+    from .infisical.store import InfisicalStore
+    from .kubernetes.store import KubernetesStore
+    from .memory import MemoryStore
+    from .onepassword.store import OnePasswordStore
     from .plugins import Plugins
     from .split import SplitKeyring
+
+    # `BUILT_IN` names them as strings, and programs such as PyInstaller bundle only what is imported.
+    _NAMED: tuple[type[Store], ...] = (
+        AzureStore,
+        ConjurStore,
+        DopplerStore,
+        GoogleStore,
+        InfisicalStore,
+        KubernetesStore,
+        MemoryStore,
+        OnePasswordStore,
+        ParameterStore,
+    )
 
 _REQUIRED_ATTRIBUTES: Final = ("scheme", "summary", "platforms", "open")
 

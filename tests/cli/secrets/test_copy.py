@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.secrets.clipboard.keeper import KINDS, ValueFingerprint
+from factorywager.cli.secrets.clipboard.fingerprint import ValueFingerprint
+from factorywager.cli.secrets.clipboard.keeper import KINDS
 from factorywager.cli.secrets.clipboard.programs import ProgramClipboard
 from factorywager.cli.secrets.clipboard.wayland import supports_data_control
 from factorywager.cli.secrets.commands.copying import choose_clipboard

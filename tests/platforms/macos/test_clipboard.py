@@ -9,7 +9,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from factorywager.cli.secrets.clipboard import macos
-from factorywager.cli.secrets.clipboard.keeper import ValueFingerprint
+from factorywager.cli.secrets.clipboard.fingerprint import ValueFingerprint
 from factorywager.errors import PlatformError
 from factorywager.model import Secret
 from harness.platforms.pasteboard import TEXT, Pasteboard, compile_appkit

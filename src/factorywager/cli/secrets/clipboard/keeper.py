@@ -12,8 +12,6 @@ import os
 import sys
 import time
 from collections.abc import Callable, Mapping
-from hashlib import blake2b
-from hmac import compare_digest
 from typing import Final, Protocol
 from zlib import crc32
 
@@ -27,6 +25,7 @@ from ....system.files.private import discard, make_directory
 from ....system.files.reading import read_regular_file
 from ....system.files.writing import write_atomically
 from ....system.libc import disable_core_dumps
+from .fingerprint import ValueFingerprint
 
 DONE: Final = b"copied"
 _INPUT_TIMEOUT: Final = 10.0  # seconds for our parent to hand over the value
@@ -34,22 +33,6 @@ _POLL_INTERVAL: Final = 1.0  # seconds between checks for a later copy
 
 # the variables that identify a clipboard
 _CLIPBOARD_VARIABLES: Final = ("WAYLAND_DISPLAY", "DISPLAY", "TMUX", "STY", "SSH_TTY")
-
-
-class ValueFingerprint:
-    """A hash with a random key of its own: enough to recognize a value, and not enough to know it."""
-
-    def __init__(self, value: Secret) -> None:
-        self._key = os.urandom(16)
-        with value.bytes as view:
-            self._sum = self._hash(view)
-
-    def matches(self, found: bytes) -> bool:
-        """Whether ``found`` is the value; some programs print a newline behind it."""
-        return any(compare_digest(self._hash(each), self._sum) for each in (found, found.removesuffix(b"\n")))
-
-    def _hash(self, data: bytes | memoryview) -> bytes:
-        return blake2b(data, key=self._key, digest_size=32).digest()
 
 
 class Clipboard(Protocol):

@@ -17,7 +17,7 @@ from ....errors import PlatformError
 
 if TYPE_CHECKING:
     from ....model import Secret
-    from .keeper import ValueFingerprint
+    from .fingerprint import ValueFingerprint
 
 # Absolute, on a volume that macOS seals. dlsym(3) also finds the Objective-C runtime through it, as a dependency.
 _APPKIT: Final = "/System/Library/Frameworks/AppKit.framework/AppKit"

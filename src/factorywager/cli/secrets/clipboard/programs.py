@@ -17,7 +17,7 @@ from ....system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
     from ....model import Secret
-    from .keeper import ValueFingerprint
+    from .fingerprint import ValueFingerprint
 
 _TIMEOUT: Final = 8.0  # seconds; termux-clipboard-set waits for ever if the app Termux:API is not installed
 _MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is not ours

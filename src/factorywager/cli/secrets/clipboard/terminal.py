@@ -25,7 +25,7 @@ from ....system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
     from ....model import Secret
-    from .keeper import ValueFingerprint
+    from .fingerprint import ValueFingerprint
 
 _MAX_VALUE_SIZE: Final = 74_994  # bytes, which become 100,000 with the sequence: what terminals take at least
 _PIECE: Final = 250  # bytes of a sequence that the oldest screen passes on at once

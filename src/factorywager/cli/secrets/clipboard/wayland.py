@@ -21,7 +21,7 @@ from ....flow import Deadline
 
 if TYPE_CHECKING:
     from ....model import Secret
-    from .keeper import ValueFingerprint
+    from .fingerprint import ValueFingerprint
 
 assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
 

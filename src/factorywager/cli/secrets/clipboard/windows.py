@@ -17,7 +17,7 @@ from ....flow import Deadline
 
 if TYPE_CHECKING:
     from ....model import Secret
-    from .keeper import ValueFingerprint
+    from .fingerprint import ValueFingerprint
 
 _TEXT: Final = 13  # CF_UNICODETEXT
 _MOVEABLE: Final = 0x0042  # GHND: moveable, and zeroed

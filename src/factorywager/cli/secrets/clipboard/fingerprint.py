@@ -1,0 +1,25 @@
+"""`ValueFingerprint`: recognizes a value on the clipboard without keeping it."""
+
+from __future__ import annotations
+
+import os
+from hashlib import blake2b
+from hmac import compare_digest
+
+from ....model import Secret
+
+
+class ValueFingerprint:
+    """A hash with a random key of its own: enough to recognize a value, and not enough to know it."""
+
+    def __init__(self, value: Secret) -> None:
+        self._key = os.urandom(16)
+        with value.bytes as view:
+            self._sum = self._hash(view)
+
+    def matches(self, found: bytes) -> bool:
+        """Whether ``found`` is the value; some programs print a newline behind it."""
+        return any(compare_digest(self._hash(each), self._sum) for each in (found, found.removesuffix(b"\n")))
+
+    def _hash(self, data: bytes | memoryview) -> bytes:
+        return blake2b(data, key=self._key, digest_size=32).digest()
