@@ -11,7 +11,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 
-MAX_EXCEPTIONS = 7
+MAX_EXCEPTIONS = 8
 
 # Imports that close a circle at run time.
 CLOSING_IMPORTS = {

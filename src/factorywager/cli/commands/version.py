@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Final
 
+from ... import __path__ as package_path
 from ...errors import DeadlineError, PlatformError
 from ...model import __version__
 from ..help import format_python_version, format_version
@@ -26,8 +27,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[Program]:
     from ...model.build import find_build
 
-    package = sys.modules["factorywager"].__path__[0]
-    build = find_build(package, _run_git)
+    build = find_build(package_path[0], _run_git)
     document: Program = {
         "version": __version__,
         "python": format_python_version(),
