@@ -161,7 +161,7 @@ READING = frozenset(
         "model.secret", "model.settings",
         "middleware", "middleware.stack", "middleware.verbs",
         "middleware.audit", "middleware.history", "operations",
-        "stores", "stores.choice", "stores.isolation", "stores.provider", "stores.registry", "stores.store",
+        "stores", "stores.choice", "stores.provider", "stores.registry", "stores.store",
     }
 )  # fmt: skip
 FOLLOWING = READING | {"model.reference", "operations.follow"}

@@ -27,8 +27,8 @@ from ..model import Ref, Secret
 from ..model.arena import Arena
 from ..model.named_tuple import NamedTuple
 from ..model.partial_values import PartialValues
-from ..stores import isolation
 from ..stores.abilities import Coherent, Stamp, Stamps
+from ..stores.choice import close_when_isolation_changes
 from ..stores.store import Store, Terms
 
 if TYPE_CHECKING:
@@ -87,7 +87,7 @@ class Cache:
         self._clears = 0
         self._reset()
         forks.reset_in_child(self)
-        isolation.close_at_change(self)
+        close_when_isolation_changes(self)
 
     def _reset(self) -> None:
         self._process = getpid()

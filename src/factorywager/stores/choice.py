@@ -1,17 +1,18 @@
 """`StoreChoice`: selects the store to use.
 
 `FixedChoice` wraps one store, `LazyChoice` selects on first use, and `DefaultStore` picks the keyring or the vault.
+In a test that uses `factorywager.testing.isolated`, one store replaces every store that is selected by name.
 """
 
 from __future__ import annotations
 
+from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Callable
-from typing import Protocol
+from typing import Final, Protocol
 
 from ..errors import FactoryWagerError
 from ..flow import Flow
 from ..model.settings import Settings
-from . import isolation
 from .store import Store, Terms
 
 
@@ -82,7 +83,7 @@ class LazyChoice:
 
     @property
     def chosen(self) -> Store | None:
-        if (isolated := isolation.active()) is not None:
+        if (isolated := get_isolated_store()) is not None:
             return isolated
         return None if self._choice is None else self._choice.chosen
 
@@ -96,11 +97,11 @@ class LazyChoice:
         return (yield from self._resolve().choose(terms))
 
     def remember(self) -> None:
-        if self._choice is not None and isolation.active() is None:
+        if self._choice is not None and get_isolated_store() is None:
             self._choice.remember()
 
     def _resolve(self) -> StoreChoice:
-        if (isolated := isolation.active()) is not None:
+        if (isolated := get_isolated_store()) is not None:
             return FixedChoice(isolated)
         choice = self._choice
         if choice is None:
@@ -116,3 +117,49 @@ class LazyChoice:
 def as_choice(store: Store | StoreChoice) -> StoreChoice:
     """Wrap a store in a `FixedChoice`; return a choice unchanged."""
     return store if hasattr(store, "choose") else FixedChoice(store)  # type: ignore[return-value]
+
+
+# --- test isolation -----------------------------------------------------------------------------
+
+
+class _Closable(Protocol):
+    def close(self) -> None: ...
+
+
+_isolated: Store | None = None
+_caches: Final[WeakSet[_Closable]] = WeakSet()
+
+
+def get_isolated_store() -> Store | None:
+    """Return the store that replaces all others, or ``None`` outside an isolated test."""
+    return _isolated
+
+
+def set_isolated_store(store: Store | None) -> Store | None:
+    """Use ``store`` for all callers, also those that chose a different one before; returns the one used so far.
+
+    Args:
+        store: ``None`` to give every caller its own choice back.
+    """
+    global _isolated  # noqa: PLW0603
+    before = _isolated
+    _close_caches()
+    _isolated = store
+    _close_caches()
+    return before
+
+
+def end_isolation_in_child() -> None:
+    """End the isolation in a forked child, which has no copy of the store's memory."""
+    global _isolated  # noqa: PLW0603
+    _isolated = None
+
+
+def close_when_isolation_changes(cache: _Closable) -> None:
+    """Close a cache when the isolation begins or ends: its values are from a different store."""
+    _caches.add(cache)
+
+
+def _close_caches() -> None:
+    for cache in list(_caches):
+        cache.close()

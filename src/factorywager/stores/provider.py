@@ -8,7 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, Protocol
 
 from ..errors import UnavailableError
-from . import isolation
+from .choice import get_isolated_store
 
 if TYPE_CHECKING:
     from ..formats.age.plugins import PluginIdentity, PluginRecipient
@@ -170,7 +170,7 @@ def open_native(settings: Settings) -> Store:
     Raises:
         UnavailableError: none is supported on this platform.
     """
-    if (isolated := isolation.active()) is not None:
+    if (isolated := get_isolated_store()) is not None:
         return isolated
     for provider in NATIVE:
         if sys.platform in provider.platforms:

@@ -15,8 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
 from ..model.home import default_home
 from ..model.settings import STORE, Settings, describe_origin
-from . import isolation
-from .choice import FixedChoice, LazyChoice, StoreChoice
+from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
     AUTO,
     NAMES,
@@ -200,7 +199,7 @@ class Registry:
 
     def choice(self, settings: Settings) -> StoreChoice:
         """The store that the settings name; see `open_store`."""
-        if (isolated := isolation.active()) is not None:
+        if (isolated := get_isolated_store()) is not None:
             return FixedChoice(isolated)
         text, origin = settings.find(STORE)
         name, place, _ = (text or AUTO).partition("://")
@@ -268,7 +267,7 @@ def open_store_lazily(store: str | None = None) -> StoreChoice:
     settings = Settings.current(store=store)
     if store == "memory":
         return LazyChoice(lambda: _choose_memory(settings))
-    chosen = store and isolation.active() is None  # a store that is chosen during such a test ends with it
+    chosen = store and get_isolated_store() is None  # a store that is chosen during such a test ends with it
     made = PROVIDERS.choice(settings) if chosen else None
     return LazyChoice(lambda: PROVIDERS.choice(settings), made)
 
@@ -331,7 +330,7 @@ def open_provider(provider: Provider, settings: Settings, registry: Registry = P
     Raises:
         UnavailableError: the provider raised an exception that is not one of this library's.
     """
-    if (isolated := isolation.active()) is not None:
+    if (isolated := get_isolated_store()) is not None:
         return isolated
     try:
         store = provider.open(settings)

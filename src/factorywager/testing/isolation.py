@@ -13,7 +13,7 @@ from unittest.mock import patch
 from ..blocking import Secrets
 from ..errors import UnavailableError
 from ..flow import forks
-from ..stores import isolation
+from ..stores.choice import end_isolation_in_child, set_isolated_store
 from ..stores.memory import ProcessMemory
 
 _PREFIX = "FACTORYWAGER_"
@@ -52,7 +52,7 @@ class IsolatedSecrets:
 
     def after_fork(self) -> None:
         """A forked child uses that vault, too."""
-        isolation.after_fork()
+        end_isolation_in_child()
 
     def _reject(self, what: str) -> NoReturn:
         self.attempts.append(what)
@@ -85,11 +85,11 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
             del os.environ[name]
         os.environ.update(_environment(made.home))
         _guard(made._reject, stack)
-        before = isolation.begin(made.store)
+        before = set_isolated_store(made.store)
         try:
             yield made
         finally:
-            isolation.begin(before)
+            set_isolated_store(before)
             made.store.clear()
     if made.attempts:
         tried = ", ".join(dict.fromkeys(made.attempts))

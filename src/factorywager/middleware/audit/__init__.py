@@ -29,7 +29,7 @@ from ...errors import UnavailableError, UnrecordedError
 from ...flow import Flow
 from ...model.home import default_home
 from ...model.operation import Operation, Verb
-from ...stores import isolation
+from ...stores.choice import get_isolated_store
 from ..stack import CallNext, OperationContext
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ class AuditMiddleware:
         if now >= self._next_check:
             self._next_check = now + _RECHECK_SECONDS
             self._refresh_recorder()
-        if (self._recorder is None and not self.demanded) or isolation.active() is not None:
+        if (self._recorder is None and not self.demanded) or get_isolated_store() is not None:
             return call_next()
         if self._recorder is None:
             self._next_check = 0.0
