@@ -101,7 +101,7 @@ POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias 
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
 BROKER: Final = "FACTORYWAGER_BROKER"
-BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see `broker.agent_variables`
+BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see running/agent_variables
 WITHHELD: Final = "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
 SANDBOX_MARK: Final = "/run/factorywager-sandbox"  # exists in the sandbox; agents would filter out a variable
 

@@ -49,7 +49,7 @@ class RunRequest(NamedTuple):
 
 
 class RunBroker(Protocol):
-    """The broker of a run; see `commands.run_broker.BrokeredRun`."""
+    """The broker of a run; see `addons.broker.brokered_run.BrokeredRun`."""
 
     @property
     def given(self) -> frozenset[str]: ...
