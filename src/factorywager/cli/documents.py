@@ -32,3 +32,17 @@ class Restored(TypedDict):
     store: str
     restored: Annotated[int | None, Schema(description="the restored version; null in a dry run")]
     dry_run: DryRun
+
+
+Status = Literal[
+    "resolved",
+    "defaulted",
+    "would_generate",
+    "would_ask",
+    "would_lease",
+    "protected",
+    "missing_required",
+    "missing_optional",
+    "invalid",
+    "failed",
+]

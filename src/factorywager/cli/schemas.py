@@ -140,17 +140,3 @@ def _object(kind: Any) -> dict[str, Any]:
         "required": [name for name, each in hints.items() if get_origin(each) is not NotRequired],
         "additionalProperties": False,
     }
-
-
-Status = Literal[
-    "resolved",
-    "defaulted",
-    "would_generate",
-    "would_ask",
-    "would_lease",
-    "protected",
-    "missing_required",
-    "missing_optional",
-    "invalid",
-    "failed",
-]

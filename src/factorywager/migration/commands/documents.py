@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict, get_args
 
-from ...cli.documents import Writer
-from ...cli.schemas import DryRun, Moment, Schema, Status
+from ...cli.documents import Status, Writer
+from ...cli.schemas import DryRun, Moment, Schema
 
 
 class MigratedFile(TypedDict):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict, get_args
 
-from ...schemas import DryRun, Schema, Status
+from ...documents import Status
+from ...schemas import DryRun, Schema
 
 SchemaDocument = dict[str, object]  # of JSON Schema's own shape
 
