@@ -13,7 +13,7 @@ from .deletions import RECORDS_DIRECTORY
 _DAY: Final = timedelta(days=1)
 
 
-def latest(store: str) -> datetime | None:
+def find_last_backup(store: str) -> datetime | None:
     """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it.
 
     .. versionadded:: 1.4

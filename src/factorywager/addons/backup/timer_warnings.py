@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import StoreError
 from ...model.settings import HOME
-from ...records.last_backup import latest
+from ...records.last_backup import find_last_backup
 from ...system.timers import hash_timer_name
 from . import local_backups
 
@@ -50,7 +50,9 @@ def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
     store = next((word.removeprefix("--store=") for word in timer.words if word.startswith("--store=")), None)
     if store is None:  # the user's own command
         return []
-    last = latest(_name_record(timer.directory, store)) or latest(store)  # 1.4.0 kept only the second
+    last = find_last_backup(_name_record(timer.directory, store)) or find_last_backup(
+        store
+    )  # 1.4.0 kept only the second
     if last is None and timer.path is not None:
         last = datetime.fromtimestamp(timer.path.stat().st_mtime, UTC)
     if last is not None and now - last < _OVERDUE:

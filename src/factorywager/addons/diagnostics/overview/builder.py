@@ -16,7 +16,7 @@ from ....model.settings import FORWARDED, Settings
 from ....model.shell import quote_argument
 from ....operations import Operations
 from ....project.location import get_current_directory
-from ....records.last_backup import latest
+from ....records.last_backup import find_last_backup
 from ....stores.provider import is_user_store
 from ...backup import local_backups
 from .overview import UNUSED_NOT_CHECKED, Overview, add_plaintext_copies
@@ -123,7 +123,7 @@ class OverviewBuilder:
         if not everywhere:
             own = [info for service in services for info in every if info.service == service]
         elsewhere = Counter(info.service for info in every if info.service not in services)
-        saved = latest(store)
+        saved = find_last_backup(store)
         unsaved = [info for info in every if saved is None or (info.modified is not None and info.modified > saved)]
         self._add(
             store=store,

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ....errors import FactoryWagerError
 from ....model import Ref
 from ....project import requirement
-from ....records.last_backup import latest
+from ....records.last_backup import find_last_backup
 from ...project import current
 from ...secrets.labels import label_secret
 from ...secrets.naming import find_manifest
@@ -46,7 +46,7 @@ def list_remaining_copies(
             name for name, remote in manifest.sync.items() if remote["store"] != "team" or not manifest.reads_team
         ]
         found += [f"the remote {name}, if it was synced" for name in remotes]
-    made = latest(session.store)
+    made = find_last_backup(session.store)
     return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
 
 
