@@ -128,7 +128,7 @@ class Ready:
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The client under all its names."""
     require("cc")  # and Linux
-    source = Path(factorywager.__file__).with_name("ready").joinpath("client.c").read_text()
+    source = Path(factorywager.__file__).with_name("cli").joinpath("daemon/client.c").read_text()
     known_inits = source.partition("KNOWN_INITS[]")[2].partition("};")[0]
     init = Path("/proc/1/comm").read_text().strip()
     if os.readlink("/proc/self/ns/pid") != "pid:[4026531836]" and f'"{init}"' not in known_inits:
