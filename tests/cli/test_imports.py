@@ -42,6 +42,7 @@ DEAR = {
     "random",
     "secrets",
     "shutil",
+    "socket",
     "ssl",
     "statistics",
     "subprocess",
@@ -60,7 +61,7 @@ DEAR = {
     "cryptography.hazmat.primitives.asymmetric",
 }
 ENGINE = {"apsw"}
-BUS = {"socket", "factorywager.stores.secret_service", "factorywager.system.bus"}
+BUS = {"_socket", "factorywager.stores.secret_service", "factorywager.system.bus"}
 VAULT = {"factorywager.stores.vault"}
 CRYPTO = {"cryptography"}
 COMMANDS = {"argparse", "gettext", "locale", "factorywager.cli"}

@@ -6,6 +6,7 @@ mounts is a folder on this machine's tmpfs.
 
 from __future__ import annotations
 
+import _socket
 import ctypes.util  # noqa: F401 - modules of Python that look at the platform when they are imported
 import fcntl
 import mmap
@@ -27,6 +28,7 @@ MISSING = {
     "sched_getaffinity waitid pipe2 eventfd splice copy_file_range getrandom getresuid O_TMPFILE O_PATH O_NOATIME",
     signal: "sigtimedwait sigwaitinfo pidfd_send_signal SIGRTMIN SIGRTMAX",
     socket: "SO_PEERCRED SO_PASSCRED SOCK_CLOEXEC TCP_KEEPIDLE TCP_USER_TIMEOUT",
+    _socket: "SO_PEERCRED",
     fcntl: "F_GETPIPE_SZ F_SETPIPE_SZ F_ADD_SEALS F_GET_SEALS",
     mmap: "MADV_DONTDUMP MADV_DONTFORK",
     time: "CLOCK_BOOTTIME",

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import select
-import socket
 import threading
+from _socket import SHUT_RDWR
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
 
 from ...errors import StoreError
 from ...flow import Deadline, Inside, blocking
@@ -23,6 +24,9 @@ from .opening import open_bus_socket
 from .wire.conversation import Exchange, Subscription, ping
 from .wire.message import MethodCall
 from .wire.received import IncomingMessage
+
+if TYPE_CHECKING:
+    import socket
 
 # poll(2)'s numbers; as constants, because eventlet removes `select.poll` and all that belongs to it
 _READ, _WRITE = 0x001, 0x004
@@ -214,7 +218,7 @@ class BlockingBus(Bus):
             self.closed = True
             if not self.inherited:  # shutdown(2) would end the parent's connection too
                 with contextlib.suppress(OSError):
-                    self._socket.shutdown(socket.SHUT_RDWR)  # wakes a thread that polls; close alone would not
+                    self._socket.shutdown(SHUT_RDWR)  # wakes a thread that polls; close alone would not
             # A thread about to poll would wait for whatever gets this descriptor's number next, so it closes it itself.
             if not self._reading:
                 self._release(self._socket)

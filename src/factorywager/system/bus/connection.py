@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import _socket
 import errno
 import os
+import struct
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
@@ -147,13 +149,10 @@ def make_unreachable_error(error: OSError) -> StoreError:
 
 def get_peer_uid(connection: socket.socket) -> int | None:
     """The user who started the bus; ``None`` if the system does not tell."""
-    import socket
-    import struct
-
-    if not hasattr(socket, "SO_PEERCRED"):
+    if not hasattr(_socket, "SO_PEERCRED"):
         return None
     try:
-        credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3i"))
+        credentials = connection.getsockopt(_socket.SOL_SOCKET, _socket.SO_PEERCRED, struct.calcsize("3i"))
     except OSError:
         return None
     return int(struct.unpack("3i", credentials)[1])

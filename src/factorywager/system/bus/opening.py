@@ -5,12 +5,13 @@ Source: D-Bus Specification 0.43, "Authentication Protocol" (EXTERNAL).
 
 from __future__ import annotations
 
+import _socket
 import errno
 import os
-import socket
 import sys
 import time
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from ...flow import Deadline, Flow, Request
 from .address import BusAddress, session_bus_addresses
@@ -25,6 +26,9 @@ from .connection import (
     release_socket,
 )
 from .wire.message import MethodCall
+
+if TYPE_CHECKING:
+    import socket
 
 _BACKLOG_PAUSE = 0.01  # seconds; our choice
 _MAX_REPLY = 8192  # bytes; our choice: the specification has no limit, and its examples have below 100
@@ -44,7 +48,7 @@ def open_bus_socket(deadline: Deadline) -> Flow[socket.socket]:
         if sys.platform == "win32":  # it has no session bus
             break
         try:
-            sock = keep_socket(socket.socket(socket.AF_UNIX, socket.SOCK_STREAM))
+            sock = keep_socket(_choose_socket_class()(_socket.AF_UNIX, _socket.SOCK_STREAM))
         except OSError as error:  # no descriptor is left
             raise make_unreachable_error(error) from None
         try:
@@ -56,6 +60,18 @@ def open_bus_socket(deadline: Deadline) -> Flow[socket.socket]:
         else:
             return sock
     raise make_unreachable_error(failure)
+
+
+def _choose_socket_class() -> type[socket.socket]:
+    """Return `socket.socket` if the program has loaded it, as asyncio and gevent do, and otherwise its base class.
+
+    Not importing `socket` saves 5% of the instructions of `fw get` and `fw run`.
+    """
+    if TYPE_CHECKING or "socket" in sys.modules:
+        import socket
+
+        return socket.socket
+    return _socket.socket
 
 
 def batch_first_calls(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCall]]:
