@@ -21,6 +21,8 @@ from factorywager.system.bus.wire.message import (
     MAX_DEPTH,
     MAX_VALUES,
     MethodCall,
+    marshal_attributes,
+    marshal_body,
     marshal_paths,
     parse_type_signature,
 )
@@ -214,6 +216,11 @@ def test_a_million_values_take_little_memory() -> None:
         assert tracemalloc.get_traced_memory()[1] < MOST_MEBIBYTES * MEBIBYTE
     finally:
         tracemalloc.stop()
+
+
+@given(st.dictionaries(st.text(), st.text()))
+def test_attributes_are_written_as_by_the_general_writer(attributes: dict[str, str]) -> None:
+    assert marshal_attributes(attributes) == marshal_body("a{ss}", (attributes,))
 
 
 def test_a_hundred_thousand_paths_are_due() -> None:

@@ -15,7 +15,7 @@ from ...errors import PlatformError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.message import MethodCall, marshal_body, marshal_bytes, marshal_paths, marshal_text
+from ...system.bus.wire.message import MethodCall, marshal_attributes, marshal_bytes, marshal_paths, marshal_text
 from ...system.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
 from .session import ALGORITHM
 
@@ -121,7 +121,7 @@ def open_session(public_key: bytes) -> MethodCall:
 
 
 def search(wanted: Mapping[str, str]) -> MethodCall:
-    return _search_template().with_body(marshal_body("a{ss}", (wanted,)))
+    return _search_template().with_body(marshal_attributes(wanted))
 
 
 @cache
