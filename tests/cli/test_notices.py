@@ -19,30 +19,27 @@ from harness.command_line import CommandLine
 from harness.sources import trees
 
 NOT_THE_LIBRARY = (
-    "addons/sandbox/installs/",
-    "addons/diagnostics/checkup/",
-    "forwarding/",
-    *("backup", "bench", "cli", "demo", "overview", "testing", "ui"),
-    *("team_admin/current", "vault_admin/current"),
+    *(f"addons/{name}/" for name in ("backup", "bench", "demo", "forwarding", "sandbox/installs", "ui")),
+    *("addons/diagnostics/checkup/", "addons/diagnostics/overview/", "cli/", "testing/"),
     "migration/importing/",  # only commands reach it
 )
 # made for a command line: `as_arguments`, and what git's and shells' hooks run; reports name the options they had
 FOR_COMMAND_LINES = (
-    "model/ref.py",
+    "model/reference.py",
     "addons/scan/hook.py",
     "addons/scan/finding.py",
     "addons/scan/files.py",
-    "addons/scan/exclusions.py",
+    "project/exclusions.py",
     "migration/starting/edits.py",
 )
 # rules that only commands share
-FOR_COMMAND_LINES += ("cli/secrets/reference_warnings.py", "migration/write_back.py")
-FOR_COMMAND_LINES += ("cli/secrets/remaining_values.py", "cli/secrets/naming.py")
+FOR_COMMAND_LINES += ("system/terminal/prompts.py", "migration/write_back.py")
 FOR_COMMAND_LINES += ("migration/mcp/undoing.py", "running/standalone.py")
-FOR_COMMAND_LINES += ("cli/secrets/error_wording.py", "addons/scan/document.py", "addons/scan/sealing.py")
+FOR_COMMAND_LINES += ("addons/scan/document.py", "addons/scan/sealing.py")
 # what only `run` and `env-file` reach
 FOR_COMMAND_LINES += ("addons/broker/rejection.py", "running/child_environment.py", "running/resources.py")
 FOR_COMMAND_LINES += ("system/supervision/descriptor_holder.py", "system/supervision/files.py")
+FOR_COMMAND_LINES += ("addons/broker/brokered_run.py", "addons/sandbox/sandboxed_run.py", "running/options.py")
 # parts of whole commands, and the names of other programs
 FOR_COMMAND_LINES += ("project/dotenv/delivery.py", "project/dotenv/loaders.py", "project/team_copies.py")
 FOR_COMMAND_LINES += ("addons/scan/installed_files.py", "addons/scan/proof.py", "addons/sync/merging.py")

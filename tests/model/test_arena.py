@@ -132,7 +132,7 @@ def test_a_cache_goes_on_where_the_kernel_refuses_further_hidden_pages(before: i
         for name in list(values)[:{before}]: secrets.get(name)
         resource.setrlimit(resource.RLIMIT_MEMLOCK, (4096, 4096))
         print(all(secrets.get(name) == value for _ in range(2) for name, value in values.items()))
-        print(all(secrets.operations.cache.look(("com.example.arena", name)) == values[name] for name in values))
+        print(all(secrets.operations.cache.lookup(("com.example.arena", name)) == values[name] for name in values))
         """,
         {"PATH": os.environ["PATH"]},
     )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 
-from ..errors import FactoryWagerError
+from ..errors import AccessDeniedError, FactoryWagerError
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from .manifest.compiled import Declaration
@@ -88,3 +88,15 @@ def reveal_and_wipe(outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
             texts[name] = outcome.value.reveal()
             outcome.value.wipe()
     return texts
+
+
+def reject_untrusted(outcome: ValueOutcome) -> ValueOutcome:
+    """Return the failure for a dangerous variable, which only an allowed project may set."""
+    if outcome.value is not None:
+        outcome.value.wipe()
+    error = AccessDeniedError(
+        f"this project is not allowed to set {outcome.name}, which can make commands run other code or send "
+        f"credentials elsewhere",
+        hint="review the manifest, then run `fw allow`",
+    )
+    return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)

@@ -22,7 +22,6 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from ..errors import (
-    AccessDeniedError,
     ArgumentValueError,
     BestPracticeWarning,
     FactoryWagerError,
@@ -38,7 +37,7 @@ from .delivery import check_declared
 from .delivery_record import describe_choice
 from .manifest import conversion
 from .manifest.compiled import DEFAULT_PROFILE, Declaration
-from .outcome import ValueOutcome, ValueStatus
+from .outcome import ValueOutcome, ValueStatus, reject_untrusted
 from .sources.search import ChainSearch
 from .sources.source import EnvironmentSource, Source, SourceAttempt
 from .sources.sources import ProjectSources
@@ -238,7 +237,7 @@ class Resolver:
         for name, declaration in wanted.items():
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):
-                outcomes[name] = _reject_untrusted(outcomes[name])
+                outcomes[name] = reject_untrusted(outcomes[name])
             elif value is not None:
                 _warn_of_op(outcomes[name], value)
         for name, outcome in outcomes.items():
@@ -453,7 +452,7 @@ class Resolver:
             outcome = self._build_outcome(walk.declaration, walk.value, walk.place, walk.tried, walk.failure)
             if outcome.status is ValueStatus.WOULD_GENERATE and mint:
                 may_set = self._sources.may_set(walk.declaration)
-                outcome = (yield from self._generate(outcome)) if may_set else _reject_untrusted(outcome)
+                outcome = (yield from self._generate(outcome)) if may_set else reject_untrusted(outcome)
             outcomes[name] = outcome
         return outcomes
 
@@ -578,18 +577,6 @@ def _copy_bytes(value: Secret) -> bytes:
 def _replace_value(value: Secret, raw: bytes) -> Secret:
     value.wipe()
     return Secret(raw)
-
-
-def _reject_untrusted(outcome: ValueOutcome) -> ValueOutcome:
-    """Return the failure for a dangerous variable, which only an allowed project may set."""
-    if outcome.value is not None:
-        outcome.value.wipe()
-    error = AccessDeniedError(
-        f"this project is not allowed to set {outcome.name}, which can make commands run other code or send "
-        f"credentials elsewhere",
-        hint="review the manifest, then run `fw allow`",
-    )
-    return ValueOutcome(outcome.declaration, ValueStatus.FAILED, None, None, outcome.tried, error.message, error)
 
 
 def _is_plain_text(value: Secret) -> bool:

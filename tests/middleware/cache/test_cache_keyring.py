@@ -240,7 +240,7 @@ def test_a_forked_child_reads_anew_and_the_parent_goes_on(raw: RawService, bus: 
         for _ in range(2):
             child = os.fork()
             if child == 0:
-                nothing = cache.look(("{SERVICE}", "token"))
+                nothing = cache.lookup(("{SERVICE}", "token"))
                 print("child", nothing, secrets.get("{SERVICE}", "token"), len(sent) > 0, flush=True)
                 sent.clear()
                 print("child again", secrets.get("{SERVICE}", "token"), len(sent), flush=True)

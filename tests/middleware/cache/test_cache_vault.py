@@ -77,7 +77,7 @@ def cached(store: VaultStore, other: Other, open_secrets: Callable[..., Caller])
 
 
 def _look(secrets: Caller) -> str | None:
-    return secrets.wrapped.operations.cache.look((SERVICE, "token"))
+    return secrets.wrapped.operations.cache.lookup((SERVICE, "token"))
 
 
 def _gives(secrets: Caller, value: str | None) -> None:
