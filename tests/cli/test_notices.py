@@ -25,6 +25,7 @@ NOT_THE_LIBRARY = (
 )
 # made for a command line: `as_arguments`, and what git's and shells' hooks run; reports name the options they had
 FOR_COMMAND_LINES = (
+    "model/ref.py",
     "model/reference.py",
     "addons/scan/hook.py",
     "addons/scan/finding.py",
