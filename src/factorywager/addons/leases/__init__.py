@@ -4,7 +4,7 @@ No lease is lost if a process is killed: the key that revokes it is recorded bef
 `leases`.
 
 =====================  ==========================================================================
-`lease`                the record of a lease, and the `LeaseIssuer` protocol
+`lease`                the journal of leases, and the `LeaseIssuer` protocol
 `openbao`              an issuer: an OpenBao server, with its database engine or its token roles
 `aws` …                an issuer for each entry of `lease_record.ISSUERS`
 `command`              an issuer: a program that the user specifies

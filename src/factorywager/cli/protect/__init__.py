@@ -1,4 +1,4 @@
-"""`protect`, the prompts that unlock protected secrets, and recovery sheets.
+"""The `protect` command, and recovery sheets.
 
-Start at ``commands/protect.py``. The encryption itself is in ``middleware/protection``.
+Start at ``commands/protect.py``. The encryption and the passphrase prompt are in ``middleware/protection``.
 """

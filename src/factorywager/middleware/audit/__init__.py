@@ -5,7 +5,7 @@ may reject an operation, so rejections are recorded too. Without a log, the rest
 
 =============  ======================================================================================
 `recorder`     `AuditRecorder` records one operation; `cached_reads` counts cache hits
-`log`          `OpenedLog` writes records, from any number of threads and processes
+`log`          `AuditLog` writes records, from any number of threads and processes
 `writing`      `LogWriter` repairs and appends to the files while the log's lock is held
 `identity`     describes this process
 `switching`    turns the log on and off, and keeps its initial seed in a store

@@ -1,1 +1,1 @@
-"""The `rule` and `mcp` commands, and the part of `fw run` that starts the broker."""
+"""The `rule` and `mcp` commands."""
