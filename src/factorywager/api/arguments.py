@@ -99,7 +99,7 @@ def read_names(names: object, what: str = "names") -> list[str] | None:
 
 
 def read_values(values: object) -> dict[str, Secret]:
-    """The values of ``set_many``, by name; if one is refused, those that were read before it are wiped.
+    """The values of ``set_many``, by name; if one is rejected, those that were read before it are wiped.
 
     Raises:
         ArgumentTypeError, ArgumentValueError: as the module says.

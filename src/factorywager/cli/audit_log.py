@@ -73,7 +73,7 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
     """The events from now on, without end.
 
     Args:
-        pause: waits between two looks, which cost 10 µs if nothing is new.
+        pause: waits between two polls, which cost 10 µs if nothing is new.
     """
     found, seed = find_log_and_seed(session)
     reader = LogReader(found.directory, seed)
@@ -88,7 +88,7 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
 
 
 def describe_verdict(verdict: LogVerdict) -> list[str]:
-    """A verdict in words: the faults, how far the log is complete, and what could not be asked."""
+    """Return a verdict as lines: the faults, how far the log is complete, and what was not checked."""
     lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
     best = verdict.complete
     if best is None:

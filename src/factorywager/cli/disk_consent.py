@@ -15,7 +15,7 @@ def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allo
     """Return if the option, the setting or the user at a terminal allows it.
 
     Args:
-        names: of the values.
+        names: the names of the values.
         reason: why there is no folder in memory.
         is_allowed: whether ``--allow-disk`` is given.
 

@@ -198,13 +198,13 @@ class BaseOptions:
         return words
 
     def reject_other_options(self, label: str, *, besides: Sequence[str] = ()) -> None:
-        """Refuse all options but ``label`` and the common ones: nothing that was given is ignored.
+        """Reject all options but ``label`` and the common ones: nothing that was given is ignored.
 
         Args:
-            besides: the names of fields that are heeded too.
+            besides: the names of fields that are also allowed.
 
         Raises:
-            ArgumentValueError: there is another.
+            ArgumentValueError: another option was given.
         """
         shared = {field.name for field in CommonOptions.FIELDS}
         others = [field.label for field in self.FIELDS if field.name in self._given - shared - set(besides)]
@@ -264,7 +264,7 @@ def parse_version_number(text: str) -> int:
     """The number of an entry's version.
 
     Raises:
-        ArgumentValueError: it is none.
+        ArgumentValueError: the text is not a version number.
     """
     if not (text.isascii() and text.isdecimal() and len(text) < 10):
         raise ArgumentValueError("expected a version number")

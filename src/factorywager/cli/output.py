@@ -127,26 +127,26 @@ class Output:
     # --- data ---------------------------------------------------------------------------------
 
     def write(self, data: bytes | memoryview) -> None:
-        """All data passes here; see the function of this name."""
+        """Write data to stdout. All data passes through here; see the module-level `write`."""
         write(data)
 
     def value(self, secret: memoryview, *, newline: bool = True) -> None:
-        """A secret's bytes, straight from locked memory."""
+        """Write a secret's bytes, straight from locked memory."""
         self.write(secret)
         if newline:
             self.write(b"\n")
 
     def stream(self, text: str) -> None:
-        """A line of data at once, while the command still works; with ``--json`` the document holds it instead."""
+        """Print a line of data immediately. With ``--json``, print nothing: the document contains it."""
         if not self.as_json:
             self.line(text)
 
     def line(self, text: str) -> None:
-        """One line of data, as it is."""
+        """Print one line of data, unchanged."""
         self.write(text.encode("utf-8", "backslashreplace") + b"\n")
 
     def json(self, document: Any) -> None:
-        """A document, in ASCII only, so that it is safe on a terminal too."""
+        """Print a JSON document, in ASCII only, so that it is safe on a terminal too."""
         from json import dumps
 
         self.write(dumps(document, indent=2).encode() + b"\n")
@@ -248,7 +248,7 @@ def describe_error(error: FactoryWagerError) -> str:
 
 
 def _format_labeled(label: str, colour: str, text: str) -> str:
-    """A line for stderr that begins with a coloured word; what does not fit goes on below the text behind it."""
+    """Return a line for stderr that starts with a colored label, wrapped with a hanging indent."""
     line = fit_line(f"{label} {text}", len(label) + 1)
     return colorize(label, colour, STDERR) + line.removeprefix(label)
 

@@ -72,9 +72,9 @@ def parse_options(kind: type[O], words: Sequence[str], program: str, before: int
         before: how many of the words stand before the command's name.
 
     Raises:
-        ArgumentValueError: they cannot be read so.
+        ArgumentValueError: the words are not valid for this command.
         NotFoundError: on Windows, a wildcard matches no file.
-        HelpWanted: help was asked for.
+        HelpRequested: help was asked for.
     """
     return _OptionParser(kind, program, before).read(kind, kind.arrange_words(words))
 
@@ -202,7 +202,7 @@ class _OptionParser:
         self._values[field.name] = value
 
     def _ignore(self, others: Sequence[str], name: str) -> None:
-        """Drop what has no effect beside the option of that name."""
+        """Drop the options in ``others``, which have no effect together with the option ``name``."""
         labels = {field.name: field.label for field in (*self._by_flag.values(), *self._positionals)}
         for other in others:
             if self._values.pop(other, None) is not None:

@@ -71,9 +71,9 @@ class Session(ABC):
 
     Attributes:
         command: the command's name, as events have it.
-        alone: whether the process ends with this run.
+        ends_process: whether the process ends with this run.
         purpose: the tool that the store is asked for (`Caller.purpose`); set before the first operation.
-        middleware: further links of the chain.
+        middleware: additional middleware.
         new_services: the services of projects that this run is creating, whose manifests may not exist yet.
     """
 
@@ -184,7 +184,7 @@ class Session(ABC):
         return PROVIDERS.with_factory("vault", self.make_vault)
 
     def make_vault(self, settings: Settings) -> VaultStore:
-        """The vault, with a person to ask for its passphrase."""
+        """Return the vault, set up to prompt this command's user for its passphrase."""
         from ..stores.vault.store import VaultStore
 
         return VaultStore(passphrase=lambda: self._ask_once("Vault passphrase"), settings=settings)

@@ -16,7 +16,7 @@ def parse_duration_option(text: str) -> int:
     """Parse a duration such as ``90s``, ``15m``, ``8h``, ``2d`` or ``6w`` into seconds.
 
     Raises:
-        ArgumentValueError: the text is not a span.
+        ArgumentValueError: the text is not a duration.
     """
     seconds = parse_duration(text)
     if not seconds:
@@ -64,7 +64,7 @@ def format_iso(moment: datetime | None) -> str | None:
 
 
 def format_iso_seconds(seconds: float) -> str:
-    """The same for seconds since 1970, in UTC."""
+    """Format a Unix timestamp as ISO 8601 in UTC, to the second."""
     from datetime import UTC, datetime
 
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")

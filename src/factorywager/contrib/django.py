@@ -71,7 +71,7 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
 
 
 def _now_or_later(find: Callable[[], T]) -> T:
-    """The value; if it is not available, an object that looks again when it is used, and raises the reason then."""
+    """Return the value or, if it is unavailable, a lazy object that retries on use and raises the error then."""
     global _waits  # noqa: PLW0603
     if _waits:
         try:

@@ -85,7 +85,7 @@ class _DotEnv(main.DotEnv):
 
     @cached_property
     def _resolver(self) -> Resolver | None:
-        """That of the file's project, unless neither the file nor the environment has anything of `fw`."""
+        """The project's resolver, unless neither the file nor the environment refers to `fw`."""
         if not (self._has_references or (self._raw and (DELIVERED in os.environ or HOOK_STATE in os.environ))):
             return None
         from ..api.project import find_resolver

@@ -76,7 +76,7 @@ class RedactingFilter(logging.Filter):
 
 
 def _find_calling_handler() -> logging.Handler | None:
-    """The handler that applies its filters right now, if it is one that Python 3.11's `Handler.handle` serves.
+    """Return the handler whose filters are running, if Python 3.11's `Handler.handle` called them.
 
     That takes no other record from a filter, as it does from 3.12 on.  So the filter gives the handler its copy.
     """

@@ -98,7 +98,7 @@ class Assignment(NamedTuple):
 
 
 def find_name_ends(data: bytes) -> Iterator[int]:
-    """The positions where the engine would find `NAMES`, and more."""
+    """Yield the end offset of each possible secret name: a superset of the matches of `NAMES`."""
     end = 0
     for found in _ANY_WORD.finditer(data.lower()):
         if found.end() > end and (rest := _REST.match(data, found.end())) is not None:
@@ -161,7 +161,7 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, settled: 
 
 
 def _fits_context(found: re.Match[bytes], before: bytes) -> bool:
-    """Whether the text around name and value fits the sign between them."""
+    """Whether the surrounding text is consistent with the separator between name and value."""
     if before.endswith((b".svg?", b".png?")):
         return False  # a badge
     if found["element"] is not None:
@@ -174,7 +174,7 @@ def _fits_context(found: re.Match[bytes], before: bytes) -> bool:
 
 
 def _trim_bare_value(value: bytes) -> bytes:
-    """A value without marks around it, as far as it belongs to the name."""
+    """Strip a following URL parameter and trailing punctuation from an unquoted value."""
     parameter = _NEXT_PARAMETER.search(value)
     value = (value if parameter is None else value[: parameter.start()]).rstrip(b":")
     ends_sentence = value.endswith(b".") and not value.endswith(b"..")
@@ -249,7 +249,7 @@ _PASSWORDS: Final = re.compile(r"(?i)pass|pwd|secret|psk|kennwort|senha|contrase
 
 
 def may_precede_secret(data: bytes, end: int) -> bool:
-    """Whether the name that ends there is worth judging."""
+    """Whether the name that ends at ``end`` may be followed by a secret: a cheap pre-filter."""
     return _CANDIDATE.match(data, end) is not None or _DESCRIBED.match(data, end) is not None
 
 

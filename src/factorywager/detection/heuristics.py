@@ -24,8 +24,8 @@ class Appearance(IntEnum):
     NOTHING = 0  # words, code, a template, an example
     WORD = 1  # a word with digits after it, as in weak passwords
     PASSWORD = 2  # short, and no word of a language
-    DRAWN = 3  # short, but drawn by a generator
-    RANDOM = 4  # long, and drawn by a generator
+    DRAWN = 3  # short, but randomly generated
+    RANDOM = 4  # long, and randomly generated
 
 
 _MIN_LENGTH: Final = 6  # characters of a password
@@ -126,7 +126,7 @@ def _classify_shape(text: str) -> Appearance:  # noqa: PLR0911 - one form after 
 
 
 def _is_random_despite_symbols(text: str, bits: float) -> bool:
-    """Whether a text that has the signs of code or of a path is random all the same."""
+    """Whether a text that looks like code or a path is nevertheless random."""
     spelled = is_wordlike(text)
     if spelled is None:
         signs = set(text) & set("!@#$%^&*")
@@ -137,7 +137,7 @@ def _is_random_despite_symbols(text: str, bits: float) -> bool:
 
 
 def _classify_generated(text: str, bits: float) -> Appearance:
-    """The look of a text that does not consist of words: a long and mixed one is random."""
+    """Classify a text that does not consist of words: a long one with mixed characters is random."""
     if len(text) >= _LONG and bits >= _MIXED_BITS:
         return Appearance.RANDOM
     is_one = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_wordlike(text) is not True
@@ -149,7 +149,7 @@ def _classify_generated(text: str, bits: float) -> Appearance:
 
 
 def _classify_words(text: str, pieces: int, digits: int, bits: float) -> Appearance:
-    """The look of pieces that could be words: words joined by dashes, or random text without digits."""
+    """Classify a text whose pieces could be words: words joined by dashes, or random text without digits."""
     if (is_wordlike(text) is False and not _ABBREVIATIONS.fullmatch(text)) or _has_random_case(text, digits):
         return _classify_generated(text, bits)
     if pieces == 1:
@@ -160,7 +160,7 @@ def _classify_words(text: str, pieces: int, digits: int, bits: float) -> Appeara
 
 
 def _has_random_case(text: str, digits: int) -> bool:
-    """Whether capitals stand at random: in names, a word or an abbreviation has three letters on average."""
+    """Whether the capitalization is random: in identifiers, a word or abbreviation averages three letters."""
     letters = "".join(filter(str.isalpha, text))
     if len(letters) >= 8:
         return len(letters) < 3 * len(_CASES.findall(letters))

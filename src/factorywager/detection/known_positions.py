@@ -87,7 +87,7 @@ _ARGUMENT: Final = r"[^,()\n]{0,160},\s{0,40}"
 
 
 def _marks(functions: str, *between: str) -> tuple[str, ...]:
-    """The ends of functions' names, up to the parenthesis."""
+    """Build the literal markers for calls: each function name suffix, up to the opening parenthesis."""
     return tuple(f"{function}{each}(" for function in functions.split() for each in between or ("",))
 
 

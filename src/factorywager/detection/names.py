@@ -18,7 +18,7 @@ def _words(text: str) -> frozenset[str]:
     return frozenset(text.split())
 
 
-# The last telling word decides: TOKEN_URL is a URL, URL_TOKEN is a token, DB_PASSWORD_PROD is a password.
+# The last significant word decides: TOKEN_URL is a URL, URL_TOKEN is a token, DB_PASSWORD_PROD is a password.
 _SECRET_WORDS: Final = _words(
     "password passwords passwd passphrase passcode pwd secret secrets token tokens apikey apitoken credential "
     "credentials creds authtoken privatekey accesskey secretkey psk passwort kennwort senha contrasena motdepasse "
@@ -68,7 +68,7 @@ _HARMLESS_WORDS: Final = _words(
     "attempts retries cost rounds iterations bytes chars characters placeholder example environment target ref refs "
     "manager hasher hashers encoder validator validators verifier accessor duration within alphabet"
 )
-# What these name is often random, and yet no secret.
+# Values with these names are often random but not secret.
 _RANDOM_BY_NATURE: Final = _words(
     "id ids uuid guid arn commit sha digest checksum integrity revision rev ref refs etag fingerprint version public "
     "publishable anon site cert certificate cacert aud audience iss issuer user username login name names bucket "
@@ -117,7 +117,7 @@ def classify_name(key: str, text: str) -> bool | None:
         return False
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
-    passed: list[str] = []  # the words after the current one, none of which is telling
+    passed: list[str] = []  # the words after the current one, all inconclusive
     for at in range(len(words) - 1, -1, -1):
         qualified = all(each.isdigit() or each in _QUALIFIERS for each in passed)
         verdict = _classify_last_word(words[: at + 1], text, last=qualified, alone=alone)
@@ -136,7 +136,7 @@ def explains_random_value(key: str) -> bool:
 
 
 def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: bool) -> bool | None:
-    """Whether the last of these words is that of a secret; ``None`` if it is not telling.
+    """Whether the last of these words indicates a secret; ``None`` if it is inconclusive.
 
     Args:
         last: whether nothing follows but words such as PROD.

@@ -114,7 +114,7 @@ class _KubernetesSecret(CredentialPosition):
 
 
 def _values(data: bytes, part: re.Match[bytes], last: int) -> Iterator[tuple[int, int]]:
-    """The values that are secrets below ``data:``."""
+    """Yield the spans of the secret values below ``data:``."""
     at = part.end() + 1
     while at < last:
         upto = data.find(b"\n", at, last) + 1 or last

@@ -11,7 +11,7 @@ from string import ascii_lowercase
 from typing import Final
 
 # A bit for each three letters, from aaa to zzz: whether words have them.  Counted in 36,000 words of manual pages in
-# eleven languages, of documentation and of source code.  Of the threes that are drawn at random, 18 % are usual;
+# eleven languages, of documentation and of source code.  Of random trigrams, 18 % are common;
 # of those in words 93 %.
 _COMMON_TRIGRAMS: Final = (
     "eNp9VX1sU1UUP+/10r2R+ryvFOykkIIVNyGEP7dg4D64Gx0ZrJNBbBgwsAgJCWAIAYIZb6YE/kDSToZojBAzyDQm4hKjRhkdjs0IkZIsEKJm2AEz"
@@ -33,7 +33,7 @@ _COMMON_TRIGRAMS: Final = (
     "42fA1FEqWfuYgPo/i2aAfw=="
 )
 _MIN_TRIGRAMS: Final = 5  # threes
-_WORD: Final = 5  # threes that follow each other; in a longer text they do by chance
+_WORD: Final = 5  # consecutive common trigrams; a longer text has that many by chance
 _SHORT: Final = 16  # characters
 
 

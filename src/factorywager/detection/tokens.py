@@ -21,8 +21,8 @@ _BEFORE: Final = (
     r"|(?<=[\[;][0-9][0-9]m))"
 )
 _WEAK_MARK: Final = 2  # characters
-_ENOUGH_DIGITS: Final = 4  # in these, which no words have
-_RANDOM_TAIL: Final = 24  # characters at the end of a credential that a generator draws
+_ENOUGH_DIGITS: Final = 4  # digits in the random tail, which words do not have
+_RANDOM_TAIL: Final = 24  # randomly generated characters at the end of a credential
 
 HEADLESS: Final = "private key without a header"
 

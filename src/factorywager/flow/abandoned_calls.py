@@ -21,14 +21,14 @@ class WorkerCall:
         self._callbacks: list[Callable[[], None]] = []
 
     def mark_done(self) -> None:
-        """Note that it has ended; called on its thread."""
+        """Mark the call as finished and run its callbacks. Called on the worker thread."""
         with self._lock:
             self._ended = True
         for function in self._callbacks:
             function()
 
     def add_done_callback(self, function: Callable[[], None]) -> None:
-        """Call a function once it has ended, which may be now."""
+        """Call a function when the call has finished, or now if it already has."""
         with self._lock:
             if not self._ended:
                 self._callbacks.append(function)
@@ -36,7 +36,7 @@ class WorkerCall:
         function()
 
     def abandon(self) -> None:
-        """Note that the running task no longer waits for it."""
+        """Record that the current task no longer waits for this call."""
         calls = get_abandoned_calls()
         calls[:] = [*(call for call in calls if not call._ended), self]
 

@@ -72,6 +72,6 @@ def scrub_error(error: BaseException) -> None:
 
 
 def _was_caught_by_library(error: BaseException | None) -> bool:
-    """Whether this library caught it."""
+    """Whether the error was caught in a frame of this library."""
     traceback = None if error is None else error.__traceback__
     return traceback is not None and traceback.tb_frame.f_code.co_filename.startswith(_PACKAGE_DIR)

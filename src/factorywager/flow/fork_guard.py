@@ -18,7 +18,7 @@ from typing import Final
 from . import forks
 from .request import Deadline
 
-# Seconds for which a fork waits, our choice.  A write of 100,000 values takes half of the first.
+# How long a fork waits, in seconds (our choice). Writing 100,000 values takes half of `_FORK_TIMEOUT`.
 _FORK_TIMEOUT: Final = 30.0
 _IMPORT_TIMEOUT: Final = 3.0
 
@@ -82,7 +82,7 @@ class ForkGuard:
             if deadline is not None and deadline.passed:
                 return False
             time.sleep(_POLL_INTERVAL)
-            # No fork takes so long: its thread was interrupted before it could say so.
+            # No fork takes this long, so the forking thread was interrupted before it could unregister.
             if time.monotonic() - began > 2 * _FORK_TIMEOUT:
                 self._forkers.clear()
             self._inside[me] = 1

@@ -55,7 +55,7 @@ def register_fork_hooks(
 
 
 _process = os.getpid()  # the process in which the hooks last ran
-_resetting: Final[dict[int, int]] = {}  # by process, the thread that does it
+_resetting: Final[dict[int, int]] = {}  # by process ID, the thread that runs the child's hooks
 
 
 def detect_fork() -> None:

@@ -104,7 +104,7 @@ class OneAtATime(RLock):
         self._what = what
 
     def take(self, deadline: Deadline | None = None) -> bool:
-        """Wait for it.  Returns whether it is held; false only if the deadline has passed.
+        """Acquire the mutex. Return whether it is held, which is false only if the deadline has passed.
 
         Raises:
             ConflictError: this thread holds it already.
@@ -115,12 +115,12 @@ class OneAtATime(RLock):
         try:
             return self.acquire(timeout=-1 if seconds is None else seconds)
         except BaseException:
-            if self._is_owned():  # Ctrl-C came when it was just taken
+            if self._is_owned():  # Ctrl-C arrived just after the lock was acquired
                 self.release()
             raise
 
     def try_take(self) -> bool:
-        """Take it if no thread has it, not even this one."""
+        """Acquire the mutex without waiting, if no thread holds it (not even this one)."""
         if self._is_owned():
             return False
         try:
@@ -134,7 +134,7 @@ class OneAtATime(RLock):
 
 
 def make_reentry_error(what: str) -> ConflictError:
-    """The error for a call that could only wait for the call that it interrupted."""
+    """Create the error for a re-entrant call, which would otherwise deadlock."""
     return ConflictError(
         f"this thread is already using {what}",
         hint="if a signal handler made this call, set a flag in the handler and use the store after the interrupted "
@@ -160,7 +160,7 @@ class Lock:
         forks.reset_in_child(self)
 
     def after_fork(self) -> None:
-        """Free it: in a forked child, the thread or the task that held it is the parent's."""
+        """Reset the lock: in a forked child, the thread or task that held it no longer exists."""
         self._lock = threading.Lock()
         self._inside = Inside(self.what)  # the threads that hold it, or wait for it
         self._waiting: dict[AbstractEventLoop, deque[Future[None]]] = {}  # the longest wait first
@@ -170,7 +170,7 @@ class Lock:
         return _AcquireRequest(self, deadline)
 
     def release(self) -> None:
-        """Let the next flow have it."""
+        """Release the lock and wake the next waiting flow."""
         with suppress(RuntimeError):  # not held: this is a forked child, and the parent's flow held it
             self._lock.release()
         self._inside.leave()

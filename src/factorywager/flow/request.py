@@ -131,11 +131,11 @@ class Request(Generic[T_co]):
     __slots__ = ()
 
     def perform(self) -> T_co:
-        """Do it on this thread."""
+        """Perform the request on this thread, blocking until it is done."""
         raise NotImplementedError
 
     async def perform_async(self) -> T_co:
-        """Do it without blocking the running loop."""
+        """Perform the request without blocking the event loop."""
         raise NotImplementedError
 
 

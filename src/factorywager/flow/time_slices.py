@@ -65,7 +65,7 @@ class _SlicedComputation(Generic[T]):
         self.result = yield from steps
 
     def advance(self) -> bool:
-        """Run steps for as long as a piece lasts; returns whether they have ended."""
+        """Run steps for one time slice, and return whether the computation has finished."""
         with self._lock:
             if self._stopped:
                 return False

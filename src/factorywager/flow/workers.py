@@ -30,7 +30,7 @@ class _Workers:
         self._idle = 0
 
     def submit(self, task: Callable[[], None]) -> None:
-        """Have a thread call ``task``; if there is none and the system starts none, it is called here and now."""
+        """Run ``task`` on a worker thread, or on the calling thread if no worker can be started."""
         with self._lock:
             if self._idle > 0:
                 self._idle -= 1

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ..detection.heuristics import Appearance
     from .found import FoundValue
 
-# Variables that a builder copies into web pages, so that they are public whatever their names are.
+# Variables that a bundler copies into web pages, so that they are public whatever their names are.
 _PUBLIC_PREFIX: Final = MarkedPattern(
     r"(?:NEXT_PUBLIC|NUXT_PUBLIC|EXPO_PUBLIC|REACT_APP|REACT_NATIVE|VITE|VUE_APP|GATSBY|PUBLIC|NG_APP|STORYBOOK|PARCEL"
     r"|SNOWPACK_PUBLIC|RSBUILD_PUBLIC|FARM|POI_APP|PREACT_APP)_[A-Za-z0-9_]+",
@@ -275,7 +275,7 @@ def is_value(key: str, value: str) -> bool:
 
 
 def rate_randomness(value: str) -> Appearance:
-    """The look of a value's most random part, whatever its name; a long unbroken part counts as random.
+    """Classify a value's most random part, ignoring its name. A long unbroken part counts as random.
 
     A host does not count, because cloud providers generate those.
 
@@ -307,7 +307,7 @@ def _judge_by_content(key: str, text: str, token: TokenKind | None) -> Judgement
 
 
 def _find_suspicion(key: str, text: str, token: TokenKind | None) -> Suspicion | None:
-    """The reason why a text is probably a secret, unless it stands for another."""
+    """Return why a text is probably a secret. The caller rules out references and placeholders."""
     public = is_public_name(key)
     if token is not None and not (public and token.name in _PUBLIC_SHAPES):
         return Suspicion(token.name, token)
@@ -377,7 +377,7 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
 
 
 def is_public_name(key: str) -> bool:
-    """Whether a builder copies the variable of this name into web pages."""
+    """Whether a bundler copies the variable of this name into web pages."""
     return _PUBLIC_PREFIX.fullmatch(key.rpartition(".")[2]) is not None
 
 
@@ -433,7 +433,7 @@ def _has_key_in_path(text: str) -> bool:
 
 
 def _values_inside(text: str) -> Iterator[tuple[str, str]]:
-    """Each text in the place of a password within a value, after the kind of text around it."""
+    """Yield each possible password embedded in a value, with the kind of text that surrounds it."""
     for what, pattern in _EMBEDDED_PATTERNS:
         for found in pattern.finditer(text):
             value = next((group for group in found.groups() if group), "")

@@ -64,7 +64,7 @@ _MAX_NAME_LENGTH: Final = 40  # characters; no source but judgement
 _VALUES: Final = ("value", "secret value")
 
 _TITLES: Final = ("name", "title", "variable", "user name", "service", "account", "item", "site", "id")
-# these name the rows only where another column has the values; else they are the values
+# These columns name the rows only if another column holds the values; otherwise they hold the values.
 _TITLES_BESIDE_VALUES: Final = ("key", "secret")
 # "Title" in other languages, which names the rows rather than an account, a site or an identifier does
 _WEAK_TITLES: Final = ("account", "site", "id")

@@ -179,7 +179,7 @@ def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
 
 
 def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
-    """Whether a spreadsheet has nothing here; what `migrate` has blanked is in quotes."""
+    """Whether a row is empty. A value that `migrate` has blanked is quoted, so it does not count as empty."""
     return not any(field.text.strip() or document.text[field.begin : field.end].strip() for field in row)
 
 

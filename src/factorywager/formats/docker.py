@@ -55,7 +55,7 @@ def _decode_found(found: FoundValue, auth: re.Pattern[str]) -> FoundValue:
     if not auth.fullmatch(found.key):
         return found._replace(secret=True) if found.key.endswith(_SECRETS) else found
     account = decode_auth(found.value)
-    if account is None:  # docker would refuse the whole file for any other text there
+    if account is None:  # docker would reject the whole file for any other text there
         return without_places(found) if found.value else found
     user, password = account
     places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found.places)
@@ -69,7 +69,7 @@ def _writer(user: str, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
 
 
 def decode_auth(value: str) -> tuple[str, str] | None:
-    """User and password of an ``auth``, as in docker's `decodeAuth`; ``None`` for a text that it refuses, or for bytes.
+    """Decode user and password like docker's `decodeAuth`; ``None`` if invalid or not text.
 
     Line breaks in it are skipped, the user ends at the first colon and is not empty, and NULs around the password are
     no part of it.

@@ -148,7 +148,7 @@ class Document:
         return bisect_right(self._line_begins, at)
 
     def place(self, begin: int, end: int, write: Callable[[str], bytes]) -> Slot:
-        """The place of the characters from ``begin`` to ``end``."""
+        """Return the `Slot` for the characters from ``begin`` to ``end``."""
         offsets = self._offsets
         if offsets is None:
             return Slot(self._begin + begin, self._begin + end, write)
@@ -158,7 +158,7 @@ class Document:
         return Slot(offsets[begin], offsets[end], write)
 
     def reject_cr_line_endings(self) -> None:
-        """Refuse lines that end as on old Macs, for a format whose tools would read them as one.
+        """Reject CR-only line endings, for a format whose tools would read the file as one line.
 
         Raises:
             CorruptError: they end so.
@@ -302,7 +302,7 @@ def verify_places(
 
 
 def without_places(found: FoundValue) -> FoundValue:
-    """The same value, which must stay in its file."""
+    """Return a copy of the value that is marked as not rewritable, so that it stays in its file."""
     return found._replace(places=(), remarks=(*found.remarks, NO_PLACE))
 
 

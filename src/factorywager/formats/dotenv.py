@@ -232,7 +232,7 @@ def _is_in_backticks(text: str, begin: int, string: str) -> bool:
 
 
 def _convert_backticks(text: str) -> str:
-    """The text, as long as before, with values of several lines in single quotes that are in backticks."""
+    """Convert multi-line values in backticks to single quotes, without changing the text's length."""
 
     def quoted(found: re.Match[str]) -> str:
         inner = found[1][1:-1].translate(_ESCAPE_TABLE)
@@ -369,7 +369,7 @@ def _describe_dialects(written: str) -> Iterator[str]:
 
 
 def _has_disputed_backslash(written: str, mark: str) -> bool:
-    """Whether a backslash is there that is an escape for some tools only."""
+    """Whether the value has a backslash that only some tools treat as an escape."""
     if mark == '"':
         return "\\" in written.replace("\\n", "")  # all of them read \\n within double quotes as a line break
     return "\\" in written and (bool(mark) or "$" in written)

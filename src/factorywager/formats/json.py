@@ -61,7 +61,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def read_leaves(document: Document) -> list[FoundValue]:
-    """The same, before the places are proved; for formats that are JSON of a certain shape."""
+    """Like `read`, but without `verify_places`; for formats that are JSON of a certain shape."""
     root, plain = parse_json(document)
     values = flatten_values(root, document)
     spans = group_by_key(_leaves(plain), lambda leaf: join_key_path(leaf.path))

@@ -29,7 +29,7 @@ def list_fields(variable: str, text: str) -> Iterator[tuple[str, str]]:
 
 
 def _parse(text: str) -> Any:
-    """Also with the backslashes that some dotenv loaders leave before quotes, and with Python's quotes."""
+    """Parse JSON, allowing Python's quotes, or the backslashes that dotenv loaders leave before quotes."""
     for spelling in (text, text.replace('\\"', '"'), text.replace("'", '"')):
         with suppress(ValueError, RecursionError):
             return json.loads(spelling)

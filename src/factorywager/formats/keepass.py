@@ -96,7 +96,8 @@ def unlock(
     from pykeepass.exceptions import CredentialsError
 
     try:
-        # With any key, pykeepass reads only the header; without one it would derive the key before this could refuse.
+        # With any key, pykeepass reads only the header; without one it would derive the key before the limits are
+        # checked.
         expect(_check_work(pykeepass.PyKeePass(BytesIO(raw), transformed_key=bytes(32), decrypt=False), file))
         key = None if key_file is None else BytesIO(key_file)
         with _capture_logged_errors() as errors:
@@ -118,7 +119,7 @@ def unlock(
 
 @contextmanager
 def _capture_logged_errors() -> Iterator[list[str]]:
-    """The errors that pykeepass logs.  Only there it reports a value that it cannot decrypt.
+    """Capture the errors that pykeepass logs, which is its only report of a value that it cannot decrypt.
 
     They are taken where they are logged: a program's ``logging.config.dictConfig`` disables the loggers that exist.
     """

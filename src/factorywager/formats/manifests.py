@@ -55,7 +55,7 @@ def make_base64_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
 
 
 def read(founds: list[FoundValue]) -> list[FoundValue]:
-    """The values of a file, those of manifests as Kubernetes reads them."""
+    """Decode the values that belong to manifests as Kubernetes does, and return all values."""
     values = {found.key: found.value for found in founds}
     founds = [
         _with_decoded_data(one, _decode_any_base64(one.value)) if _is_encoded(one.key, values) else one
@@ -66,7 +66,7 @@ def read(founds: list[FoundValue]) -> list[FoundValue]:
 
 
 def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
-    """The same for the values alone."""
+    """Like `read`, for a plain mapping of values."""
     values = {
         key: _decode_any_base64(value) or value if _is_encoded(key, values) else value for key, value in values.items()
     }
@@ -75,13 +75,13 @@ def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
 
 
 def _objects(values: Mapping[str, str]) -> dict[str, str]:
-    """The kind of each object, by the beginning of its keys."""
+    """Map each object's key prefix to its kind."""
     ends = [key.removesuffix("apiVersion") for key in values if key.endswith("apiVersion")]
     return {begin: values[f"{begin}kind"] for begin in ends if f"{begin}kind" in values and _OBJECT.fullmatch(begin)}
 
 
 def _split(key: str, objects: Mapping[str, str]) -> tuple[str, str, str]:
-    """The object that a value is in: the beginning of its keys, and its kind; and the rest of the key."""
+    """Split a key into its object's key prefix, that object's kind, and the rest of the key."""
     found = _OBJECT.match(key)
     begins = (found[0], found[1] or "", "") if found else ("",)
     begin = next((begin for begin in begins if begin in objects), "")

@@ -69,7 +69,7 @@ def _make_found(raw: bytes, options: list[_Option]) -> FoundValue:
 
 
 def _is_password(key: str) -> bool:
-    """A client takes the beginning of an option's name for the option, and the prefix ``loose-`` before any."""
+    """Whether this is a password option. Clients accept abbreviated names, and the prefix ``loose-``."""
     option = key.rpartition(".")[2].replace("_", "-").removeprefix("loose-")
     return option.rstrip("123") in (
         "pass",

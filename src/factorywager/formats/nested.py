@@ -66,12 +66,12 @@ def split_assignment(path: KeyPath, text: str) -> tuple[str, str] | None:
 
 
 def is_element(path: Sequence[str | int]) -> bool:
-    """Whether this is an element of a list; only there may an `split_assignment` be."""
+    """Whether the path is that of a list element, the only place where `split_assignment` applies."""
     return bool(path) and isinstance(path[-1], int)
 
 
 def make_assignment_writer(name: str | None, write: Callable[[str], bytes]) -> Callable[[str], bytes]:
-    """Writes a value where ``NAME=value`` is; with no name, where the value alone is."""
+    """Return a writer for ``NAME=value``, or for the bare value if there is no name."""
     return write if name is None else lambda text: write(f"{name}={text}")
 
 

@@ -19,7 +19,7 @@ from .found import FoundValue, Slot, path_ends_with
 name = "rclone"
 
 _KEY: Final = bytes.fromhex("9c935b48730a554d6bfd7c63c886a92bd390198eb8128afbf4de162b8b95f638")
-_BLOCK: Final = 16  # bytes of AES, which the text begins with
+_BLOCK: Final = 16  # bytes of an AES block; the obscured text begins with an IV of this size
 _OBSCURED: Final = frozenset(
     {
         *("pass", "password", "password2", "api_password", "client_certificate_password", "file_password"),
@@ -74,16 +74,16 @@ def _reveal_found(found: FoundValue) -> FoundValue:
 
 
 def _reveal(written: str) -> str:
-    """A password; or the text itself, if rclone would refuse it as one that is not obscured."""
+    """Decode an obscured password, or return the text itself if rclone would reject it as not obscured."""
     try:
         data = urlsafe_b64decode(written + "=" * (-len(written) % 4))
         return _crypt(data[:_BLOCK], data[_BLOCK:]).decode() if len(data) >= _BLOCK else written
-    except ValueError:  # binascii.Error and UnicodeDecodeError are
+    except ValueError:  # includes binascii.Error and UnicodeDecodeError
         return written
 
 
 def _make_obscuring_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
-    """Writes a text as rclone does, which begins with random bytes; here they are the same for the same text."""
+    """Return a writer that obscures text as rclone does, but with an IV derived from the text."""
 
     def written(text: str) -> bytes:
         begin = hashlib.sha256(text.encode()).digest()[:_BLOCK]

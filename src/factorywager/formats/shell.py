@@ -63,7 +63,7 @@ class _Word(NamedTuple):
     variable: str = ""
     value: str = ""
     value_begin: int = 0
-    is_made: bool = False  # by the shell, at least a part of it
+    is_made: bool = False  # whether the shell computes at least part of the value
 
 
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
@@ -188,7 +188,7 @@ class _Script:
         return _Word(at, end, assignment[1], value.replace("\r\n", "\n"), begin, is_made)
 
     def _value(self, at: int) -> tuple[int, str, bool]:
-        """The end of the word that begins here, its text without quotes, and whether the shell makes some of it."""
+        """Return the end of the word at ``at``, its unquoted text, and whether the shell computes any of it."""
         text, begin, parts, is_made = self._text, at, list[str](), False
         while at < len(text):
             plain = _PLAIN.match(text, at)
@@ -224,7 +224,7 @@ class _Script:
         return at, "".join(parts), is_made
 
     def _read_double_quoted(self, at: int) -> tuple[int, str, bool]:
-        """The same for a text between double quotes."""
+        """Like `_value`, for text between double quotes."""
         text, opened, parts, is_made = self._text, at, list[str](), False
         at += 1
         while True:

@@ -174,7 +174,7 @@ def _first_rows(text: str, layout: Layout) -> list[list[str]]:
 
     rows: list[list[str]] = []
     reader = csv.reader(StringIO(text[layout.begin :], newline=""), delimiter=layout.delimiter, skipinitialspace=True)
-    with suppress(csv.Error):  # the whole is read again, and refused there
+    with suppress(csv.Error):  # the whole table is read again later, and rejected there
         rows.extend(islice(filter(None, reader), _MAX_PREVIEW_ROWS))
     return rows
 

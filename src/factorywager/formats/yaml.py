@@ -141,7 +141,7 @@ def read_leaves(document: Document) -> list[YamlLeaf]:
 
 
 def parse_leaves(document: Document) -> tuple[list[YamlLeaf], list[KeyPath]]:
-    """The same, and the paths of ``true``.
+    """Like `read_leaves`, but also return the paths of ``true`` values.
 
     Raises:
         CorruptError: see `read`.

@@ -62,12 +62,12 @@ class Anchor(NamedTuple):
 
 
 def iter_anchors(form: EncodedForm) -> Iterator[Anchor]:
-    """Pieces of a form: wherever the form occurs, so does one of them."""
+    """Yield search patterns for a form: wherever the form occurs, at least one of them does."""
     return _MAKERS[form.manner](form)
 
 
 def iter_heads(form: EncodedForm) -> Iterator[bytes]:
-    """Five bytes of each piece, or three, in lower case: data without any of them does not hold the form.
+    """Yield a lower-case prefix (five or three bytes) of each anchor: data with none cannot hold the form.
 
     A form of which no three bytes are certain has the empty head.
     """
@@ -200,7 +200,7 @@ def _length(span: tuple[int, int]) -> int:
 
 
 def _with_escapes(value: bytes) -> Iterator[Anchor]:
-    """The part with most letters and digits, with each way to write the others."""
+    """Yield anchors for the most alphanumeric part of a value, with each escaping of the rest."""
     units = split_characters(value)
     begin, end = _window(units)
     while begin < end - 1 and units[begin] == b"\n":

@@ -129,7 +129,7 @@ class TextMatcher:
         self.partial_length: int | None = None
 
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
-        """The end of the value, of which ``data`` holds ``value[index:]`` from ``at`` on, and its notation."""
+        """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation."""
         value, size = self._value, len(data)
         while index < len(value) and at < size and data[at] == value[index] and data[at] not in READERS:
             at, index = at + 1, index + 1  # there is one reading
@@ -181,7 +181,7 @@ class TextMatcher:
         return end, _choose_notation(states[end])
 
     def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """The beginning of the value, of which ``data`` holds ``value[:index]`` up to ``at``, and its notation."""
+        """Match ``value[:index]`` in ``data`` up to ``at``. Return the match's start and its notation."""
         value = self._value
         while 1 < index < len(value) and value[index] != 0x0A and at and data[at - 1] == value[index - 1] in _CERTAIN:
             at, index = at - 1, index - 1  # there is one reading
@@ -217,7 +217,7 @@ class TextMatcher:
         return begin, _choose_notation(reached[0][begin])
 
     def _readings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-        """See `iter_readings`; the ends of two lines are together a short value by chance."""
+        """Like `iter_readings`, but without line wraps for short values, which could match by chance."""
         return (each for each in iter_readings(data, at) if self._may_wrap or each[2] != WRAPPED)
 
     def _is_cut_off(self, tail: bytes, byte: int) -> bool:
@@ -282,7 +282,7 @@ class FormMatch(NamedTuple):
 
 
 def make_matcher(text: Data, manner: MatchMode) -> DigitMatcher | TextMatcher:
-    """Compares a form character by character."""
+    """Create the matcher that compares a form with data, character by character."""
     base = BASES.get(manner)
     return DigitMatcher(text, base) if base else TextMatcher(text, wrapped=manner is not MatchMode.TEXT)
 
@@ -315,7 +315,7 @@ def _match_escaped(view: memoryview, text: Data, manner: MatchMode, until: int, 
 
 
 def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatch | None:
-    """The same in UTF-16: its bytes that are not NUL are compared as if there were no others."""
+    """Like `_match_escaped`, for UTF-16: compare only the bytes that are not NUL."""
     spread = 2 * (MAX_EXPANSION * len(text) + CONTEXT)
     low = max((end - 1) % 2, end - 1 - spread)
     low += (end - 1 - low) % 2

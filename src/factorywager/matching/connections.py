@@ -163,7 +163,7 @@ def _members(
     read: Callable[[str], str],
     write: Callable[[str, str], str],
 ) -> Iterator[FoundValue]:
-    """Every pair from a position on; none unless they are all of the text."""
+    """Yield every pair from ``begin`` on, or nothing unless the pairs make up all of the remaining text."""
     founds, at = [], begin
     while (found := pattern.match(document.text, at)) is not None:
         written = found["value"]

@@ -64,7 +64,7 @@ class IdenticalCopies:
         self.end = end
 
     def has(self, view: memoryview, at: int) -> bool:
-        """Whether there is one more around a position; if so, note it."""
+        """Whether there is another identical copy around a position. If so, record it."""
         text = self._text
         low = at - self._before
         if view[low : low + len(text)] != text:

@@ -62,7 +62,7 @@ _SALTS: Final = re.compile(r"(?i)salt\Z")
 _SEEDS: Final = re.compile(r"(?i)seed\Z")  # of random numbers, in digits
 _LAST_WORD: Final = re.compile(r"[A-Za-z][a-z]{4,}\Z")
 _HEX: Final = re.compile(r"[0-9A-Fa-f]+")
-# Names of values that a test expects to be refused: `invalid_token`, `nonMatchingKey`.
+# Names of values that a test expects to be rejected: `invalid_token`, `nonMatchingKey`.
 _NAMES_OF_FAKES: Final = re.compile(
     r"(?i)(?:\A|[a-z._-])(?:in_?valid|non_?(?:match|exist)|(?:mis|un)_?match|wrong|incorrect|bogus|fake|mock|dummy|malformed"
     r"|truncated|signature|encrypted|hashed|sealed|redacted|masked)"
@@ -109,7 +109,7 @@ class SecretDetector:
         self._positions: list[tuple[int, int]] = []  # as `_shapes`
 
     def search(self, data: bytearray | bytes | memoryview, after: int, upto: int) -> list[Hit]:
-        """Every candidate that ends after ``after`` and at ``upto`` at the latest and is one, in order."""
+        """Return the confirmed hits that end after ``after`` and no later than ``upto``, in order."""
         self._shapes, self._names, self._positions = [], [], []
         self._database.scan(data, match_event_handler=self._note)
         if not self._shapes and not self._names and not self._positions:
@@ -192,7 +192,7 @@ def _expression_of(token: TokenKind) -> re.Pattern[bytes]:
 
 @cache
 def _max_length(token: TokenKind) -> int:
-    """More bytes than a credential of this kind has."""
+    """An upper bound for the length of a credential of this kind, in bytes."""
     return _AROUND + sum(int(found[1]) for found in _LIMIT.finditer(token.pattern))
 
 
@@ -234,7 +234,7 @@ def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes],
 
 
 def _cached_look(text: str) -> Appearance:
-    """`classify_value`, which works once for a text that follows names again and again."""
+    """`classify_value` with a cache, for a text that follows names repeatedly."""
     key = hash(text)  # 64 bits, made with a secret key of this process
     if key not in _looks:
         if len(_looks) >= _MAX_CACHED_LOOKS:
@@ -277,7 +277,7 @@ def _echoes_name(each: Assignment) -> bool:
 
 @lru_cache(maxsize=4096)
 def _ends_in_secret_word(name: str) -> bool:
-    """Whether nothing stands behind the telling word, as in `TokenBoundCIDRs` or `secretFieldSelector`."""
+    """Whether the name ends with its secret word, unlike `TokenBoundCIDRs` or `secretFieldSelector`."""
     return classify_name(name, "0.0.0") is True
 
 
@@ -288,7 +288,7 @@ def _is_secret_name(name: str) -> bool:
 
 
 def _to_engine_pattern(token: TokenKind) -> str:
-    """The expression for the engine: the marks, for which it is soon ready; but the whole shape if they are common."""
+    """Return the engine's expression: the markers, which compile fast, or the whole shape if common."""
     if min(map(len, token.marks)) >= _MIN_RARE_MARK and _ENDINGS.isdisjoint(token.marks):
         return "|".join(map(re.escape, token.marks))
     pattern = token.pattern

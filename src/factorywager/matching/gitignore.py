@@ -207,7 +207,7 @@ def _byte(pattern: bytes, at: int) -> int:
 
 
 def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:
-    """One part of a path as an expression that never tries a star again (atomic groups), and so takes no time."""
+    """Compile one path segment with atomic groups, so that stars never backtrack."""
     pieces = [b""]
     for token in part:
         if token == _STAR:
@@ -222,7 +222,7 @@ def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:
 
 
 def _matches(wanted: tuple[re.Pattern[bytes] | None, ...], parts: list[bytes]) -> bool:
-    """Greedy, with one way back, to the last ``**``: as a shell matches a word with one kind of star."""
+    """Match greedily, backtracking only to the last ``**``, as in shell wildcard matching."""
     at = given = 0
     star = resume = -1
     while given < len(parts):

@@ -117,7 +117,7 @@ def apply_secret_change(text: str, old: str, new: str) -> str | None:
 
 
 def replace_login(text: str, before: Login, then: Login) -> str:
-    """The text with a different login wherever it has this one, or its password by itself.
+    """Replace a login wherever the text has it, and also its password where that occurs alone.
 
     Raises:
         ArgumentValueError: a place cannot hold the new one.
@@ -154,7 +154,7 @@ def _strip_newline(text: str) -> str:
 
 
 def _group_logins(every: SecretParts, text: str = "") -> list[FoundLogin]:
-    """The logins that the values of a text make.
+    """Group the parts of a text into logins.
 
     Args:
         text: the text itself, if the logins' TLS options are needed.

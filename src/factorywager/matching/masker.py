@@ -84,7 +84,7 @@ class PurePythonFinder:
         return found
 
     def _within(self, lower: bytes) -> Iterable[_Text]:
-        """The long pieces of which the data has a gram at one of the places."""
+        """Return the long pieces that share an n-gram with the data at one of the sampled positions."""
         grams = self._grams
         if grams is None:
             grams = {}
@@ -164,7 +164,7 @@ class _Span(NamedTuple):
 
 
 def _add(same: list[MaskedForm], each: MaskedForm) -> None:
-    """Keep of the forms that begin with the same one to three bytes those that show most: one word, and one other.
+    """For each prefix of one to three bytes, keep the most revealing whole-word form and other form.
 
     Each piece of a stream ends with such a beginning, and a thousand forms may have it.
     """
@@ -238,7 +238,7 @@ class Masker:
 
     @property
     def holds(self) -> bool:
-        """Whether bytes wait for the next ones."""
+        """Whether bytes are held back until more data arrives."""
         return self._written < len(self._held)
 
     def feed(self, chunk: bytes) -> list[OutputChunk]:
@@ -265,7 +265,7 @@ class Masker:
         return self._write(data, self._spans(data, visible), upto)
 
     def end(self) -> list[OutputChunk]:
-        """Return the rest: nothing more comes."""
+        """Flush the held bytes at the end of the stream."""
         data = self._held
         visible = self._find_visible(data)
         spans = self._spans(data, visible, ended=True)
@@ -276,7 +276,7 @@ class Masker:
         return written
 
     def mask_text(self, text: bytes) -> bytes:
-        """Mask a text by itself, instead of a stream: its end is no beginning of a value."""
+        """Mask a complete text instead of a stream, so a partial match at its end is not masked."""
         self._before, self._visible_before, self._held, self._written, self._masked = b"", b"", b"", 0, 0
         written = b"".join(self._write(text, self._spans(text, self._find_visible(text), ended=True), len(text)))
         self._written = self._masked = 0

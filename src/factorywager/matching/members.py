@@ -120,7 +120,7 @@ def _quote_like_original(raw: bytes, place: Slot, value: str) -> bytes:
 
 
 def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
-    """The ways to read a text, the most certain first, and whether each is."""
+    """Yield the readers to try, the most certain first, each with whether its result is certain."""
     text = document.text
     if text.lstrip()[:1] in ("{", "[", '"'):
         yield _make_format_reader("json"), True
@@ -164,7 +164,7 @@ def _make_format_reader(name: str | None) -> MemberReader:
 
 
 def _make_numbering_reader(form: Callable[[Document], Iterator[FoundValue]]) -> MemberReader:
-    """Reads a text by one of the forms here, under keys of their own."""
+    """Wrap a parser so that repeated keys get a number and stay unique."""
 
     def read(document: Document) -> list[FoundValue]:
         seen: Counter[str] = Counter()

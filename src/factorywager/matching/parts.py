@@ -90,12 +90,12 @@ def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
 
 
 def may_have_parts(text: str) -> bool:
-    """Whether a text can have parts: a quick look, after which most secrets need no other."""
+    """Whether a text may have parts: a cheap check that rules out most plain secrets."""
     return _MAY_HAVE_PARTS.search(text) is not None
 
 
 def is_small(text: str) -> bool:
-    """Whether a text is read; see `SecretParts.is_complete`."""
+    """Whether a text is small enough to be parsed; see `SecretParts.is_complete`."""
     return len(text) <= MAX_TEXT_LENGTH and sum(map(text.count, "\n,=")) <= MAX_SEPARATORS
 
 

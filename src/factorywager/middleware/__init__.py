@@ -93,7 +93,7 @@ class BaseOperations:
 
     @property
     def every_read(self) -> bool:
-        """Whether a read that the cache answers must pass the chain; see `kept`."""
+        """Whether cache hits must pass through the middleware too; see `kept`."""
         return self._links.every_read
 
     def internally(self, reason: str) -> Self:
@@ -265,7 +265,7 @@ class BaseOperations:
         return self._run_operation(Verb.GET_VERSION, ref.service, (ref.name,), verbs.entries.get_version, ref, number)
 
     def restore(self, ref: Ref, number: int) -> Flow[None]:
-        """Make an earlier value the current one again, as a new version.
+        """Make a previous version the current one again, as a new version.
 
         Raises:
             NotFoundError: the store does not have that version, or no longer has it.
@@ -275,25 +275,25 @@ class BaseOperations:
     # --- protected entries (see ``middleware/protection/``) -----------------------------------------------
 
     def locked(self) -> Self:
-        """The same, but protected values stay locked, even if this command may unlock them."""
+        """Return a copy in which protected values stay locked, even if this command may unlock them."""
         return self._copy_with(unlocker=Unlocker())
 
     def unprompted(self) -> Self:
-        """The same, but protected values are decrypted only if this command has already unlocked their key."""
+        """Return a copy that decrypts protected values only if this command has already unlocked their key."""
         other = self.locked()
         other.unlocker.keys = self.unlocker.keys
         return other
 
     def stored(self) -> Self:
-        """The same, but protected values are read in their stored form, and may be written in it."""
+        """Return a copy that reads protected values in their stored form, and may write them in it."""
         return self._copy_with(uses_stored_form=True)
 
     def protecting(self) -> Self:
-        """The same, but every value is written encrypted."""
+        """Return a copy that writes every value encrypted."""
         return self._copy_with(protects=True)
 
     def unprotecting(self) -> Self:
-        """The same, but no value is written encrypted, which removes the protection of its entry."""
+        """Return a copy that writes no value encrypted, which removes an entry's protection."""
         return self._copy_with(protects=False)
 
     def find_protected(self, service: str, names: Sequence[str] | None = None) -> Flow[builtins.list[str]]:
@@ -356,7 +356,7 @@ class BaseOperations:
         """
         return self._run_operation(verb, service, names, act)
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _copy_with(self, **changes: Any) -> Self:
         other = object.__new__(type(self))
@@ -406,7 +406,9 @@ class BaseOperations:
         return result
 
     def reject_new_long_names(self, service: str, names: Sequence[str]) -> Flow[None]:
-        """Earlier versions had no limit, so their entries can still be changed, and restored from a backup.
+        """Reject names that are too long, unless the entry exists or is being restored from a backup.
+
+        Older releases had no limit, so their entries must stay writable.
 
         .. versionadded:: 1.4
         """
@@ -435,7 +437,7 @@ def _return_cached(store: Store, terms: Terms, value: T) -> Flow[T]:
 
 
 def _wipe_after(values: Iterable[Secret], flow: Flow[T]) -> Flow[T]:
-    """Wipe ``values`` when ``flow`` ends, also if a link refuses it before they are used."""
+    """Wipe ``values`` when ``flow`` ends, even if a middleware rejects it before they are used."""
     try:
         return (yield from flow)
     finally:

@@ -31,12 +31,12 @@ _PROSE = re.compile(rb"\S\s+\S+\s+\S")
 
 
 def check_best_practices(ref: Ref, value: Secret, strict: bool | None) -> None:
-    """Warn of every breach, before ``value`` is stored under ``ref``.
+    """Warn about every violation, before ``value`` is stored under ``ref``.
 
-    ``strict`` is `Operations`' own.  This is not a link of the chain: it needs the value, and an `Operation` has none.
+    ``strict`` is `Operations`' own.  This is not a middleware: it needs the value, and an `Operation` has none.
 
     Raises:
-        ArgumentValueError: there is a breach, and ``strict`` is true.
+        ArgumentValueError: there is a violation, and ``strict`` is true.
     """
     for sentence in list_violations(ref, value) if strict is not None else ():
         if strict:
@@ -45,7 +45,7 @@ def check_best_practices(ref: Ref, value: Secret, strict: bool | None) -> None:
 
 
 def list_violations(ref: Ref, value: Secret) -> Iterator[str]:
-    """The breaches of best practices in storing ``value`` under ``ref``, a sentence each."""
+    """Yield a message for each best practice that storing ``value`` under ``ref`` would violate."""
     if "." not in ref.service:
         yield (
             f"the service name {ref.service!r} is too generic and may collide with other applications; use a "

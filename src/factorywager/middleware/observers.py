@@ -24,7 +24,7 @@ class Outcome(StrEnum):
     OK = "ok"
     MISSING = "missing"
     CACHED = "cached"  # the cache answered, the store was not asked
-    CANCELED = "canceled"  # the task was, or Ctrl-C
+    CANCELED = "canceled"  # the task was canceled, or Ctrl-C was pressed
     FAILED = "failed"  # an exception that is not this library's
 
 

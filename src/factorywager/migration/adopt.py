@@ -63,7 +63,7 @@ def choose_entries(
 def plan_adoptions(
     operations: Operations, chosen: Sequence[Foreign], *, progress: OnProgress = ignore_progress
 ) -> Flow[list[Adoption]]:
-    """The outcome for each entry, compared with the store's present entries.  Changes nothing.
+    """The outcome for each entry, compared with the store's current entries.  Changes nothing.
 
     Args:
         progress: called before each entry.

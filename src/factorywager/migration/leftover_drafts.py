@@ -27,7 +27,7 @@ _DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)
 def clean_up_drafts(
     context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote]
 ) -> Flow[Journal[FileNote]]:
-    """Tidy up the drafts of a killed process, and record the files that it never changed.
+    """Clean up the drafts of a killed process, and record the files that it never changed.
 
     Raises:
         ConflictError: another program has changed a file since, so that the right version is not known.
@@ -62,7 +62,7 @@ def get_draft_pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, 
 
 
 def make_matchers(fingerprints: Fingerprints, file: FileNote) -> tuple[ContentMatcher, ContentMatcher]:
-    """Recognize a file as it was before, and after."""
+    """Return matchers for a file's content before and after the migration."""
     return (
         lambda raw: fingerprints.matches(file.before, "file", raw),
         lambda raw: fingerprints.matches(file.after, "file", raw),

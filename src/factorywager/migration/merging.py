@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def merge_original_lines(
     fingerprints: Fingerprints, file: FileNote, before: bytes, now: bytes, declared: frozenset[str]
 ) -> bytes | None:
-    """The file's present bytes with the values that left it; ``None`` if these would change its present values.
+    """The file's current bytes with the values that left it; ``None`` if these would change its current values.
 
     A line of the migration that is gone comes back at its place among the others.
 

@@ -71,7 +71,7 @@ def list_commented(now: bytes, reverted: bytes) -> list[str]:
 
 
 def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
-    """The file's present bytes with each line that an import changed as it was before.
+    """The file's current bytes with each line that an import changed as it was before.
 
     No value is lost: a line that the user has deleted comes back.  If the user has assigned the variable again, that
     line still counts, and the old one comes back as a comment.  So does a line that the user has commented out.
@@ -148,7 +148,7 @@ def _comment_out(statement: DotenvStatement) -> DotenvStatement:
 def _replace_line(
     present: DotenvStatement, old: DotenvStatement, written: Sequence[DotenvStatement]
 ) -> DotenvStatement:
-    """The old statement in place of the present one, with a comment that the user has added to that line."""
+    """The old statement in place of the current one, with a comment that the user has added to that line."""
     if present.line is None or any(one.text == present.text for one in written):
         return old._replace(end=present.end)
     (begin, end), text = present.line.span, present.text

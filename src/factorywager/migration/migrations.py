@@ -37,7 +37,7 @@ class MigrationJob(NamedTuple):
     """A migration to carry out.
 
     Attributes:
-        service: the one to which the values go.
+        service: the destination service.
         force: overwrite entries that hold another value.
         proposed: another service, for the hint of a conflict; see `ProjectServices.other_than`.
         provider: the store that references name; ``None`` if it is the one in use without being named.
@@ -64,7 +64,8 @@ class MigrationJob(NamedTuple):
 class Migrator:
     """Runs migrations into the selected store.
 
-    The first verb that changes anything takes the lock, and `close` releases it: until then no other process migrates.
+    The first method that changes anything takes the lock, and `close` releases it: until then no other process
+    migrates.
 
     Args:
         operations: the store.
@@ -257,7 +258,7 @@ class Migrator:
     def forget(self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
         """Delete the records of these migrations and the key that encrypted them; returns their journals.
 
-        Drafts that an interrupted one left beside its files are tidied up.
+        Drafts that an interrupted one left beside its files are cleaned up.
 
         Raises:
             NotFoundError: there is none of these, although there are others.

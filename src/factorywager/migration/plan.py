@@ -37,8 +37,8 @@ class MigrationStep(NamedTuple):
         state: ``new``; ``unchanged`` (the entry has this value already); ``conflict`` (it has a different one);
             ``empty`` (there is nothing to store); ``reference`` (the text refers to an entry).
         fingerprint: see `Fingerprints`.
-        expires: the end of the other value that the entry has.
-        is_protected: whether the entry is. Unless it is unlocked, it counts as a conflict.
+        expires: the expiry of the entry's conflicting value.
+        is_protected: whether the entry is protected. Unless it is unlocked, it counts as a conflict.
         is_lost: whether the entry is there without a value, as a keyring leaves it if it dies during a write.
     """
 
@@ -214,7 +214,7 @@ def build_plan_from_steps(
 
 
 def read_value_to_store(operations: Operations, found: FoundValue, *, follow: bool) -> Flow[Secret | None]:
-    """The value that goes; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
+    """The value to store; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
 
     Raises:
         CorruptError: it is not text.

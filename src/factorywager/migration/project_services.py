@@ -1,7 +1,7 @@
 """Choose the service for a folder's values, so that two projects do not share entries by accident.
 
-It is the one that the folder has already, else one that is made of the project's name in git's remote, or in the file
-of its packages.
+It is the folder's existing service, or else one derived from the project's name in the git remote or the package
+manifest.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ..system.files.reading import read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file
 from .importing.finding import find_top
 
-_MAX_BYTES: Final = 1 << 20  # bytes of a file of packages
+_MAX_BYTES: Final = 1 << 20  # bytes of a package manifest
 _LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
 
 _REMOTE: Final = re.compile(r'^\s*\[remote "([^"\n]+)"\][^\[]*?^\s*url\s*=\s*(\S+)', re.MULTILINE)
@@ -40,7 +40,7 @@ class ProjectServices(NamedTuple):
 
     Attributes:
         earlier: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
-        own: made of the project's name; ``None`` without files.
+        own: derived from the project's name; ``None`` without files.
 
     .. versionadded:: 1.4
     """
@@ -50,7 +50,7 @@ class ProjectServices(NamedTuple):
 
     @classmethod
     def of(cls, paths: Sequence[str], journals: Sequence[Journal[FileNote]]) -> ProjectServices:
-        """Those of the folder of these files, or of the folder that holds the folders of all of them.
+        """Return the services for the common folder of these files.
 
         Args:
             paths: absolute, free of symbolic links.
@@ -66,7 +66,7 @@ class ProjectServices(NamedTuple):
         return self.earlier or self.own
 
     def other_than(self, service: str) -> str | None:
-        """A service that keeps the project's values apart, if that one has values of others."""
+        """A service other than this one, to separate the project's values from those of other projects."""
         return next((one for one in self if one not in (None, service)), None)
 
 
@@ -104,7 +104,7 @@ def _derive_service(folder: str) -> str:
 
 
 def _list_taken_services(folder: str) -> set[str]:
-    """The services of other projects that are only on this machine: many a package is called ``app``."""
+    """The services of other projects that are only on this machine: many packages are called ``app``."""
     own = _identify_folder(folder)
     return {
         service

@@ -1,4 +1,4 @@
-"""Continue a migration that was interrupted: the files, the store and `FileNote.begun` show how far it came."""
+"""Continue a migration that was interrupted: the files, the store and `FileNote.begun` show how far it got."""
 
 from __future__ import annotations
 

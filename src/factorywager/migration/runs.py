@@ -38,11 +38,11 @@ class MigrationSelector(NamedTuple):
     around: frozenset[str] = frozenset()
 
     def locate(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
-        """All these journals, with their files where they are now."""
+        """Return these journals with their files' current paths."""
         return [apply_move(one, (self.moves or {}).get(one.identity, {})) for one in journals]
 
     def select(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
-        """Those of these journals, in the same order.
+        """Return the journals that match, in the same order.
 
         Raises:
             NotFoundError: there is no migration with this id, or of a file that was named.
@@ -67,7 +67,7 @@ class MigrationSelector(NamedTuple):
         return [one for one in found if not list_known_paths(one).isdisjoint(paths)]
 
     def require(self, journals: Sequence[Journal[FileNote]], absent: str) -> list[Journal[FileNote]]:
-        """Those that `select` returns; raises `NotFoundError` if there are none.
+        """Like `select`, but raise `NotFoundError` if none matches.
 
         Args:
             absent: the error's message.
@@ -126,7 +126,7 @@ def belongs_to_folder(journal: Journal[FileNote], folder: str) -> bool:
 
 
 def get_real_cwd() -> str:
-    """This folder; empty if it is gone."""
+    """The real path of the current directory; empty if it no longer exists."""
     try:
         return os.path.realpath(os.getcwd())
     except FileNotFoundError:

@@ -27,7 +27,7 @@ from ..project.value_files import ValueFile
 from .earlier_entries import find_earlier_entries
 from .unparsed import find_unparsed_secrets
 
-_MIN_VALUE_LENGTH: Final = 8  # characters of a value that is in another one not by chance
+_MIN_VALUE_LENGTH: Final = 8  # characters; a shorter value may occur in another one by chance
 _MAX_SEARCHED_VALUES: Final = (
     200  # values that are searched for in the others; a longer list is no program's configuration
 )
@@ -121,7 +121,7 @@ def select_values(sources: Sequence[ValueFile], selection: MigrationSelection, s
 def reuse_earlier_entries(
     operations: Operations, service: str, chosen: Sequence[ChosenValue], named: Container[str]
 ) -> Flow[list[ChosenValue]]:
-    """The same values; one that an earlier migration stored under another name goes there again.
+    """Return the values, reusing any entry name under which an earlier migration stored one.
 
     Args:
         named: the variables whose entries the user has named.
@@ -267,7 +267,7 @@ def _find_referred_entry(text: str, service: str) -> str | None:
 
 
 def _separate_clashing_entries(chosen: Sequence[ChosenValue], named: Container[str]) -> list[ChosenValue]:
-    """The same values; of two variables whose usual entry is the same, the second has one of its own.
+    """Return the values; if two variables map to the same entry, the second gets its own.
 
     Args:
         named: the variables whose entries are given.

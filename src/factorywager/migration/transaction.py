@@ -4,7 +4,7 @@
 
     journal and copies written        from here on `resume` and `undo` know of the migration
     drafts of the changed files       whatever a file system can reject, it rejects before the store is touched
-    entries written, in parts
+    entries written, in batches
     all of them read back over a connection of its own, and compared
     files changed, one by one         each in one step that is written down before (`FileNote.begun`), and only if it is
                                       still what the plan saw
@@ -48,7 +48,7 @@ _BATCH_SIZE: Final = 250  # entries; other writers of the vault wait for less th
 
 
 class MigrationPhase(StrEnum):
-    """The phases that `Progress.what` names; each is reported when it, or one thing of it, is done."""
+    """The phases that `Progress.what` names; each is reported when it, or one of its items, is done."""
 
     RECORDING = "recording the migration"
     DRAFTING = "preparing files"
@@ -62,7 +62,7 @@ class MigrationPhase(StrEnum):
 
 
 class MigrationProgress:
-    """The changes of a migration so far; it is right after a failure as well.
+    """The changes of a migration so far; it stays accurate after a failure.
 
     Attributes:
         plan: ``None`` until it is made.
@@ -107,7 +107,7 @@ def check_conflicts(
 
     Args:
         proposed: a service that is this project's own, for the hint.
-        advice: the hint, if the plan's service is.
+        advice: the hint, if the plan's service is the project's own.
 
     Raises:
         ConflictError: an entry holds another value and ``force`` is false.
@@ -157,7 +157,7 @@ def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
 def apply_plan(
     context: MigrationContext, writer: JournalWriter[FileNote], plan: MigrationPlan
 ) -> Flow[Journal[FileNote]]:
-    """Carry a checked plan out.
+    """Carry out a checked plan.
 
     Raises:
         ConflictError: another program created an entry, or changed a file, since the plan was made.
@@ -357,7 +357,7 @@ def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flo
 
 
 def _write(context: MigrationContext, service: str, part: Sequence[MigrationStep]) -> Flow[None]:
-    """Write the entries of one part."""
+    """Write the entries of one batch."""
     operations = context.operations
     existing = {step.name for step in part}
     if len(part) > 1 and part[0].state != "new":

@@ -9,7 +9,7 @@
     entries undone, as far as they still hold the migration's values
     records dropped
 
-A file that the migration never came to change is left as it is, whatever it holds now.
+A file that the migration never changed is left as it is, whatever it holds now.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class _FileToRestore(NamedTuple):
     """A file that has to be restored.
 
     Attributes:
-        now: its present bytes; ``None`` if it is gone.
+        now: its current bytes; ``None`` if it is gone.
         is_changed: whether it was changed after the migration.
         merged: its new content, if that differs from the content before the migration.
     """
@@ -84,7 +84,7 @@ def undo(
     """Restore the files, and undo the entries that the migration wrote if they still hold its values.
 
     Args:
-        journals: all there are.
+        journals: all journals.
         force: restore files over changes that were made after the migration changed them.
         spare_shared: keep the entries that another worktree may use; none can use those of an import that has failed.
 
@@ -145,7 +145,7 @@ def _spare_shared(
     journal: Journal[FileNote],
     verdicts: Sequence[EntryVerdict],
 ) -> Flow[list[EntryVerdict]]:
-    """The same verdicts, but no entry is removed that another checkout of the project is known to need."""
+    """Return the verdicts, changed to keep each entry that another checkout of the project is known to need."""
     shared: dict[str, str] = yield Work(partial(find_worktree_users, journal), context.operations.terms().deadline)
     copied = yield from is_copied_folder(records, journal)
     return [
@@ -209,7 +209,7 @@ def _plan_restore(
         ConflictError: it may not be restored.
     """
     file = journal.items[number]
-    assert file.path is not None  # `_plan_restores` has looked
+    assert file.path is not None  # `_plan_restores` has checked
     before, after = make_matchers(fingerprints, file)
     new, old = get_draft_pair(journal, number)
     begun = file.begun is not False and not new.is_pending(after)
@@ -280,7 +280,7 @@ def _merge_file(
     one: _FileToRestore,
     before: bytes,
 ) -> Flow[bytes]:
-    """The file's present bytes with the values that have left it.
+    """The file's current bytes with the values that have left it.
 
     Raises:
         ConflictError: the lines that they have left are no longer there.

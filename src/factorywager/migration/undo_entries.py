@@ -92,7 +92,8 @@ class EntryVerdict(NamedTuple):
 
     Attributes:
         outcome, reason, needed_by: as in `UndoneItem`.
-        heirs: other migrations' claims that take over the entry's former value, so that undoing them restores it: their
+        heirs: other migrations' claims that take over the entry's previous value, so that undoing them restores it:
+            their
             files rely on the value of this migration, or they have overwritten it.
     """
 
@@ -123,12 +124,12 @@ def decide_verdicts(
 ) -> Flow[list[EntryVerdict]]:
     """Decide on each entry; changes nothing.
 
-    An entry that still holds the migration's value gets its former one, or is removed if it had none.  It is kept if a
-    file relies on this value.  An entry is not removed either while a file refers to it at all.  One that was deleted
-    since gets its former value, which would be lost otherwise.
+    An entry that still holds the migration's value gets its previous one, or is removed if it had none.  It is kept if
+    a file relies on this value.  An entry is not removed either while a file refers to it at all.  One that was deleted
+    since gets its previous value, which would be lost otherwise.
 
     Args:
-        journals: all there are: other migrations' files may rely on these entries.
+        journals: all journals; other migrations' files may rely on these entries.
         only_copies: entries whose values have left a file that stays as it is.
     """
     service, entries = journal.items[0].service, index_entries(journal)
@@ -152,7 +153,7 @@ def decide_verdicts(
             continue
         referring = [one for one in claims.get(name, ()) if one.refers]
         relying = [one for one in referring if _is_same(fingerprints, one.note, note, now)]
-        # one that made the entry itself has a former value of its own
+        # a migration that wrote the entry itself has a previous value of its own
         heirs = [one for one in relying if one.note.state == "unchanged"] if relying else overwriting.get(name, [])
         if now is None:
             is_lost = name in previous_values and not heirs
@@ -171,7 +172,7 @@ def decide_verdicts(
 
 
 def _is_same(fingerprints: Fingerprints, one: EntryNote, other: EntryNote, now: Secret | None) -> bool:
-    """Whether two migrations had the same value; under keys of their own, the entry's present value shows it."""
+    """Whether two migrations had the same value; under keys of their own, the entry's current value shows it."""
     if one.hash == other.hash:
         return True
     return now is not None and fingerprints.matches_value(one.hash, now) and fingerprints.matches_value(other.hash, now)

@@ -51,7 +51,7 @@ def undo_manifests(
             act = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
             outcome = yield Work(act, context.operations.terms().deadline)
         elif not isinstance(target, DryRunState):
-            yield from save_move(target, heir)  # its manifests are kept under their present paths from here on
+            yield from save_move(target, heir)  # its manifests are kept under their current paths from here on
             own = yield from notes.read_side_files(records, heir)
             yield from target.save_value(
                 heir, notes.SIDE_FILES_NAME, Secret(notes.encode_side_files([*dict.fromkeys([file, *own])]))

@@ -64,7 +64,7 @@ class FileWithStandIns(NamedTuple):
 
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.
-        project: that of its folder, in the profile of its mode.
+        project: the project of its folder, in the profile of its mode.
     """
 
     path: str

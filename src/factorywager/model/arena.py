@@ -60,7 +60,7 @@ class Arena:
         return slice(begin, end)
 
     def reader(self, region: slice) -> Callable[[], str]:
-        """A function that returns what lies in a place, as text, without running any Python code.
+        """Return a function that decodes a region as text, without running any Python code.
 
         It reads the bytes that are there when it is called, so the caller must know whether they are still the value.
         It raises `UnicodeDecodeError` if they are not text.
@@ -90,7 +90,7 @@ class Arena:
         self._used = 0
 
     def _grow(self, min_size: int) -> bool:
-        """Get hidden pages for so many bytes; returns whether the kernel gives them."""
+        """Extend the secret pages to at least ``min_size`` bytes, and return whether the kernel allowed it."""
         if self._secret is None:
             return False
         view = memoryview(self._secret)[: -(-min_size // mmap.PAGESIZE) * mmap.PAGESIZE]

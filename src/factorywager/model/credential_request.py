@@ -112,7 +112,7 @@ def list_url_prefixes(url: str) -> tuple[str, ...]:
 
 
 def require_single_line(value: bytes, reader: str) -> bytes:
-    """A value for a protocol of lines.
+    """Check that a value fits a line-based protocol, and return it.
 
     Args:
         reader: the program that reads it, for the error.

@@ -126,7 +126,7 @@ class _SizeClass:
                 with contextlib.suppress(ValueError):
                     self.available.remove(slab)
                 slab.listed = False
-                if slab.free:  # one was given back meanwhile, by a thread that saw the slab listed
+                if slab.free:  # a slot was freed in the meantime by a thread that saw the slab as listed
                     self._offer(slab)
 
     def release(self, slab: Slab, offset: int) -> None:
@@ -157,7 +157,7 @@ class _SizeClass:
         return slab
 
     def _retire(self, slab: Slab) -> None:
-        """Return a slab's memory to the system, if all its slots can be had."""
+        """Return a slab's memory to the system, if all its slots are still free."""
         offsets = []
         with contextlib.suppress(IndexError):
             while True:
@@ -173,7 +173,7 @@ class _SizeClass:
 
 
 _smallest: Final = _SizeClass(1 << _MIN_SLOT_BITS)
-# by the number of bits of a size less one
+# Indexed by `(size - 1).bit_length()`.
 _sizes: Final = [_smallest] * (_MIN_SLOT_BITS + 1) + [
     _SizeClass(1 << bits) for bits in range(_MIN_SLOT_BITS + 1, _MAX_SLOT_BITS + 1)
 ]
@@ -194,7 +194,7 @@ def allocate_slot(size: int) -> tuple[Slab, int]:
 
 
 def free_slot(slab: Slab, offset: int, view: memoryview, lent: int) -> None:
-    """Give a zeroed slot back.
+    """Return a zeroed slot to its slab, or quarantine it if another view still refers to it.
 
     Args:
         view: the slot's own view, released.

@@ -31,7 +31,7 @@ class PartialValues(dict[str, V]):
 
     @classmethod
     def of(cls, values: dict[str, V]) -> PartialValues[V]:
-        """The same as a `PartialValues`, if it is not one."""
+        """Return ``values`` as a `PartialValues`, converting it if necessary."""
         return values if isinstance(values, cls) else cls(values)
 
     def __missing__(self, name: str) -> V:

@@ -124,7 +124,7 @@ def to_plain_str(text: str) -> str:
 
 
 def is_encodable(text: str) -> bool:
-    """Whether UTF-8 can encode it: half a surrogate pair cannot be."""
+    """Whether the text can be encoded as UTF-8, which a lone surrogate cannot."""
     try:
         text.encode()
     except UnicodeEncodeError:
@@ -157,7 +157,7 @@ def format_list_hint(store: str, missing: Ref) -> str:
 
 
 def is_variable(name: str) -> bool:
-    """Whether a name is written as variables of the environment are: ``API_TOKEN``."""
+    """Whether a name looks like an environment variable: ``API_TOKEN``."""
     return name.isascii() and name.isupper() and name.isidentifier()
 
 

@@ -147,7 +147,7 @@ class Settings:
         return Settings({**self._layers, "flag": {**self._layers.get("flag", {}), **flags}})
 
     def find(self, setting: Setting) -> tuple[str | None, Origin]:
-        """The strongest layer's text, and that layer's origin.
+        """Return a setting's value from the highest-priority layer that has one, and that layer's origin.
 
         An empty text counts as none.  The text is ``None`` only for a default that is found out otherwise.
         """
@@ -252,7 +252,7 @@ class Settings:
 
     @property
     def profiles(self) -> list[str]:
-        """The profiles that were chosen, weakest first; none for a project's default one."""
+        """The selected profiles, lowest priority first; empty for the project's default profile."""
         return [name for part in self._get_text(PROFILE).split(",") if (name := part.strip())]
 
     @property
@@ -262,7 +262,7 @@ class Settings:
 
     @property
     def history(self) -> bool | None:
-        """Whether former values are kept for stores that keep none; ``None`` if that is not set."""
+        """Whether to keep previous versions for stores that keep none themselves; ``None`` if not set."""
         return self._get_bool(HISTORY)
 
     @property
@@ -272,7 +272,7 @@ class Settings:
 
     @property
     def offline(self) -> int | None:
-        """The seconds for which a copy of a server's value may serve; ``None`` to make no copies.
+        """How long a cached value from a remote store may be used, in seconds; ``None`` to cache nothing.
 
         Raises:
             ArgumentValueError: the text is not a span.

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def require_storable(raw: Secret) -> Secret:
-    """``raw``, if every program that shares the store can read it; wiped otherwise.
+    """Return ``raw`` if every program that shares the store can read it; otherwise wipe it and raise.
 
     An empty value deletes in Bun's interface.  Here it is a mistake: the program at the other end of the pipe has
     probably failed.

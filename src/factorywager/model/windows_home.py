@@ -45,7 +45,7 @@ def settle_folder(local: str) -> str:
 
 
 def _list_private_copies(local: str) -> list[str]:
-    """The redirected folders, that of the latest change first."""
+    """The redirected folders, most recently changed first."""
     packages, changed = os.path.join(local, "Packages"), {}
     with suppress(OSError):
         for name in os.listdir(packages):

@@ -68,13 +68,13 @@ class Operations(BaseOperations):
         store: the store, or the choice of one.
         timeout: seconds that each operation may take, all its steps together; ``None`` for ever.
         interactive: whether prompts may be shown.
-        strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
+        strict: whether a violation of best practices is an error instead of a warning; ``None`` is neither, where other
             programs choose the names.
         observers: called with an `Event` after every operation, never with a value.
-        links: links of the chain, the outermost first; see ``middleware/stack.py``.
+        links: custom middleware, outermost first; see ``middleware/stack.py``.
         cache: keeps what `get` reads; cleared by every write through here.
         caller: on whose behalf the operations run.
-        audit: refuse operations that the audit log cannot record, also where the user has not turned it on.
+        audit: reject operations that the audit log cannot record, also where the user has not turned it on.
         offline: keeps copies of servers' values, for when a server cannot be reached.
         history: keep the values that `set` and `set_many` replace, in a store that keeps no versions itself.
         unlocker: unlocks protected values; by default they stay locked.

@@ -129,7 +129,7 @@ def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[d
 
 
 def check_reachable(operations: Operations, service: str) -> None:
-    """Refuse services that only this program itself uses: a stranger's file must not lead to a vault's key.
+    """Reject reserved services: an untrusted file must not be able to reach a vault's key.
 
     Raises:
         AccessDeniedError: the service belongs to this program itself.

@@ -351,7 +351,7 @@ def write_checklist(operations: BaseOperations, record: Secret) -> Flow[None]:
 
 
 def _with_records(operations: BaseOperations, act: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
-    """Do something with the records of the store in use."""
+    """Call a function with the vault that holds the leak records of the store in use."""
     yield from operations.serving(operations.terms())  # which gives the store its name
     keeper = KeyStore(operations)
     vault = open_record_vault((yield from find_record_directory(RECORD_KIND, keeper, operations.terms())), keeper)
@@ -423,7 +423,7 @@ def _iter_leaks(fields: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 
 def _strip_history(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """One leak of a record, without the others."""
+    """Return one leak's fields, without the list of earlier leaks."""
     return {name: fields[name] for name in _FIELDS if name in fields}
 
 

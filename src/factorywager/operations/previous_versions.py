@@ -58,7 +58,7 @@ def find_previous_versions(
     revoked: bool = False,
     decrypts: bool = False,
 ) -> Flow[PreviousVersions]:
-    """The earlier values of these entries that may still be valid.
+    """Return the previous versions of these entries that may still be valid.
 
     Args:
         refs: entries, which may be gone by now.
@@ -100,7 +100,7 @@ def find_previous_versions(
 
 
 def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:
-    """Reads what a store has at hand; ``None`` if it has to be asked for each value."""
+    """Return a function that reads all previous versions at once, or ``None`` if the store cannot."""
 
     def read(store: Store, terms: Terms) -> Flow[Formers | None]:
         if isinstance(store, HasFormer):

@@ -19,7 +19,8 @@ def list_deliverable(
     """The declared variables that may be delivered, in the order of the files.
 
     Args:
-        level: how far: ``shell``, ``run``, ``broker`` or ``get``.  What may go to a shell may go to a command too, and
+        level: the destination: ``shell``, ``run``, ``broker`` or ``get``.  What may go to a shell may go to a command
+            too, and
             so on; what is delivered ``broker`` reaches nothing else, and ``never`` nothing at all.
         scope: the scope that sees them; ``None`` for all.
         only: if any, no others.

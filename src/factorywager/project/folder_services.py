@@ -29,7 +29,7 @@ _RECORD_FILE: Final = "service"  # cannot clash with a mirrored folder, whose na
 
 
 def list_current_services(load: Callable[[], Project]) -> Sequence[str]:
-    """The services of the project that rules the current directory, the strongest first; none outside of one.
+    """The services of the project that governs the current directory, the strongest first; none outside of one.
 
     Args:
         load: returns the project, or raises `NotFoundError`.

@@ -58,8 +58,8 @@ def generate_value(
 def generate_random(spec: Mapping[str, Any]) -> bytes:
     """A random value, as the table ``generate`` of a manifest describes it; there is also the kind ``words``.
 
-    A password has a small and a capital letter, a digit and a symbol, as far as its characters have them.  It is drawn
-    anew until it does, so that all such passwords are equally probable.
+    A password has a lowercase and an uppercase letter, a digit and a symbol, as far as its characters have them.  It is
+    regenerated until it does, so that all such passwords are equally probable.
     """
     import secrets
 

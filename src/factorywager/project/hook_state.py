@@ -45,7 +45,7 @@ def write_shell_stamp(shell: int, environment: Mapping[str, str] = os.environ) -
     """Write a shell's stamp, and return its path: any file of the project that is newer has changed since.
 
     Args:
-        shell: the number of its process.
+        shell: its process ID.
     """
     state = state_directory(environment)
     if state is None:

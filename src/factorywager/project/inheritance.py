@@ -1,7 +1,7 @@
 """Tell the caller's own variables from those that an outer `fw run` or the shell hook has set.
 
 There are two exceptions, both within one project.  What the user chose for the outer command (a profile, a store, an
-env file or a reference) stays in force.  And a value that cannot be read again, such as a protected one, is reused.
+env file or a reference) still applies.  And a value that cannot be read again, such as a protected one, is reused.
 """
 
 from __future__ import annotations
@@ -189,7 +189,7 @@ def _is_related(project: Project, name: str, service: str) -> bool:
 
 
 def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin) -> bool:
-    """Whether a delivered value is the only way to this one, short of asking the user again."""
+    """Return whether reusing a delivered value is the only way to get this one without prompting again."""
     manifest, (kind, service, _, _) = resolver.manifest, origin
     if outcome.error is not None and outcome.is_protected:
         is_own_entry = (outcome.error.service or "").startswith(manifest.service)

@@ -55,7 +55,7 @@ def forget_copy(store: str, own: Ref) -> None:
 
 
 def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> ChangedSide:
-    """Which entry alone has changed since both were equal; a deleted one has no date.
+    """Return which of the two entries has changed since they were equal. A deleted entry has no date.
 
     The answer is ``unknown`` if both have, or if one is older than its record: it is from a backup or an old branch.
     """

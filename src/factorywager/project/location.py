@@ -44,7 +44,7 @@ def get_current_directory() -> str:
 
 
 def enter_stored_spelling() -> None:
-    """Spell the current directory as its drive does.  In WSL, ``cd shop`` enters ``Shop`` and keeps what was typed.
+    """Match the current directory's case to the disk's. In WSL, ``cd shop`` enters ``Shop`` but keeps what was typed.
 
     Projects are allowed and imports recorded by their paths, so the same folder must always have the same one.
     """

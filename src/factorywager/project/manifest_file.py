@@ -235,7 +235,7 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
 
 
 def reject_other_branch(directory: str) -> None:
-    """See `Project.require_checked_out`; a directory without a valid project passes."""
+    """Raise if the project's manifest is on another branch; see `Project.require_checked_out`."""
     from ..model import __version__
     from .project import load_project
 

@@ -34,7 +34,7 @@ def match_pattern(pattern: str, text: str) -> bool:
     """Whether the pattern matches anywhere in the text.
 
     Raises:
-        InvalidError: there is no answer within `TIME_LIMIT`.
+        InvalidValueError: there is no result within `TIME_LIMIT`.
     """
     if _is_quick(pattern, len(text)):
         return re.search(pattern, text) is not None
@@ -64,7 +64,7 @@ def _is_quick(pattern: str, size: int) -> bool:
 
 
 def _match_in_child(pattern: str, text: str) -> bytes:
-    """The child's answer; empty if it was stopped.  The value travels through a pipe."""
+    """The child's output; empty if it was stopped.  The value travels through a pipe."""
     import marshal
 
     from ..flow import Deadline

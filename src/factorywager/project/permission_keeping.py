@@ -15,7 +15,7 @@ from .trust import Trust
 
 @contextmanager
 def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
-    """Around the declaration of a variable: each profile that was allowed stays so, unless anything else has changed.
+    """Wrap a change to one declaration. Profiles that were allowed stay allowed, unless anything else changed.
 
     Args:
         profiles: the ones that the user has named.

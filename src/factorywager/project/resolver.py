@@ -254,7 +254,10 @@ class Resolver:
         callers_first: bool = False,
         unlock: bool = True,
     ) -> Flow[dict[str, ValueOutcome]]:
-        """`resolve_all` with the files first; what an outer `fw run` delivered stands in for a value out of reach."""
+        """Like `resolve_all` with ``files_first``.
+
+        A value that cannot be read again is taken from an outer `fw run`.
+        """
         resolve = partial(self.resolve_all, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
         if not (self.is_nested and self.inheritance.reusable):
             return (yield from resolve(names, files_first=True))
@@ -360,13 +363,13 @@ class Resolver:
     def find_info(
         self, outcome: ValueOutcome, listed: dict[tuple[str, str], Mapping[str, Info]] | None = None
     ) -> Flow[Info | None]:
-        """The store's information on the entry that has a value, such as the times of its change and its end."""
+        """The store's information on the entry that has a value, such as its modification time and expiry."""
         from .due_dates import find_entry_info
 
         return find_entry_info(outcome, self._sources, {} if listed is None else listed)
 
     def destination(self, declaration: Declaration) -> StoreSource | None:
-        """The store to which a new value goes; ``None`` if no link of the chain keeps values."""
+        """The store to which a new value goes; ``None`` if no source in the chain keeps values."""
         return self._sources.destination(declaration)
 
     def list_stores(self, declaration: Declaration) -> list[StoreSource]:

@@ -19,10 +19,9 @@ if TYPE_CHECKING:
 
 
 class RotationStatus(NamedTuple):
-    """
-    Attributes:
-        state: of a rotation that is under way; ``None`` if there is none.
-        due: when the project's file requires a new value; aware, UTC.
+    """Attributes:
+    state: of a rotation that is under way; ``None`` if there is none.
+    due: when the manifest requires a new value; aware, UTC.
     """
 
     state: str | None
@@ -61,7 +60,7 @@ def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
 
 
 def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
-    """The date that the project's file sets for each of these entries.
+    """The date that the manifest sets for each of these entries.
 
     .. versionadded:: 1.4
     """
@@ -75,7 +74,7 @@ def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
 
 
 def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
-    """The declarations whose values the project's own store keeps, each with that one of the entries, if it is there.
+    """Return the declarations kept in the project's own store, each with its matching entry, if any.
 
     .. versionadded:: 1.4
     """

@@ -45,7 +45,8 @@ class TeamDifference(NamedTuple):
 
     Attributes:
         detail: a clause that says so, with the commands that resolve it.
-        is_outdated: whether the user's entry is an unchanged copy of an earlier value of the team's, which replaces it.
+        is_outdated: whether the user's entry is an unchanged copy of a previous version of the team's value, which
+            replaces it.
     """
 
     pair: EntryPair
@@ -202,7 +203,7 @@ class TeamCopies:
         return known_copies.find_changed_side(self.own.name, pair.own, *dates)
 
     def _describe(self, pair: EntryPair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> TeamDifference:
-        """The command that spreads the newer value comes first."""
+        """Describe a difference. The command that copies the newer value is suggested first."""
         subject = f"{pair.name} in your {self.own.name} store"
         if None not in dates and self._find_changed(pair, dates) == "team":
             update = f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"

@@ -1,7 +1,7 @@
 """`Trust`: the projects that may start commands and load into a shell, because their user has allowed them.
 
 A manifest comes with a clone.  Its declarations are harmless; the commands that it names, and a shell that loads it at
-every prompt, are not.  A user allows the present effective manifest; any change of that, such as a pull, revokes the
+every prompt, are not.  A user allows the current effective manifest; any change of that, such as a pull, revokes the
 permission, as direnv does for a changed ``.envrc``.
 """
 

@@ -73,7 +73,7 @@ class Codec(NamedTuple, Generic[Item]):
     upgrades: Sequence[Callable[[dict[str, Any]], dict[str, Any]]] = ()
 
     def read(self, document: dict[str, Any], found: Any) -> Item:
-        """The item in JSON values of any form that there was.
+        """Decode an item from JSON values in any past format version.
 
         Args:
             found: the number that was written with them, or ``None``.

@@ -78,7 +78,7 @@ class LegacyRecords(Protocol):
     def get_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[dict[str, Secret]]: ...
 
     def convert(self, terms: Terms) -> Flow[None]:
-        """Give them this form, as one change; only the holder of the ledger may call it."""
+        """Convert the journals to the current layout atomically. The caller must hold the writer's lock."""
         ...
 
 
@@ -143,7 +143,7 @@ class JournalReader(Generic[Item]):
 
     @classmethod
     def of(cls, operations: StoreAccess, kind: JournalKind[Item]) -> JournalReader[Item]:
-        """The records of a room's runs on the store of these operations, which also keeps their key."""
+        """Create a reader for one kind of journal on the store of these operations, which also keeps its key."""
         return cls(KeyStore(operations), kind, operations.terms, operations)
 
     def locate(self) -> Flow[None]:
@@ -171,7 +171,7 @@ class JournalReader(Generic[Item]):
         return (yield from self.read_journals(info.name for info in infos))
 
     def list_names(self, identity: str) -> Flow[list[str]]:
-        """The names of one run's records, for the holder of the ledger."""
+        """Return the names of one run's records. The caller must hold the writer's lock."""
         prefix = f"{identity}/"
         none: Sequence[str] = ()
         names = yield from self.vault.access.read(
@@ -183,7 +183,7 @@ class JournalReader(Generic[Item]):
         """The journals among these records, the earliest first."""
         names = [name for name in names if name.startswith(JOURNAL_PREFIX) or _is_journal_part(name)]
         with self._explain_errors():
-            # without one, a run would seem to have come less far, or never to have been
+            # if a record were skipped, a run would seem less advanced than it is, or disappear
             held = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
         FORMAT.check_version_record(held.pop(_FORMAT.name, None))
         raw = {name: _bytes(value) for name, value in held.items() if not name.endswith(_HOME)}
@@ -358,7 +358,7 @@ def is_item(name: str) -> bool:
 
 
 def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[FileLock]:
-    """The lock of records, whose directory is made if need be: only its holder may write them.
+    """Lock a records directory, creating it if necessary. Only the lock's holder may write records.
 
     Args:
         busy: the error's message if another process has it for too long.

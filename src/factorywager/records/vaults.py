@@ -118,7 +118,7 @@ class RecordVault:
             return (yield from self._vault.access.read(action, terms, absent))
 
     def write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
-        """Do ``action`` as one change."""
+        """Run ``action`` as one atomic change, creating the vault if necessary."""
         with self._explain_errors():
             try:
                 yield from self._vault.access.write(action, terms)

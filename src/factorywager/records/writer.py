@@ -66,7 +66,7 @@ class JournalWriter(Generic[Item]):
     def begin(
         self, items: Sequence[Item], kept: Mapping[str, Secret], now: int, protected: Mapping[str, Ref] | None = None
     ) -> Flow[Journal[Item]]:
-        """Write down the plan of a run before any of it is done: from here on the run can be resumed and undone.
+        """Record a run's plan before any of it is done. From then on, the run can be resumed and undone.
 
         Args:
             kept: the values that undoing needs, by names of the caller's choice; see `read_saved`.

@@ -49,12 +49,12 @@ class OutputMasking:
 
     @property
     def too_short(self) -> list[str]:
-        """The names whose values are not hidden: they stand in any text by chance."""
+        """The names whose values are too short to mask: they could occur in any text by chance."""
         return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
 
     @property
     def advice(self) -> str | None:
-        """A note on the speed of masking without the engine of `scan`; ``None`` if it is there, or hardly needed."""
+        """A note on how slow masking is without the `scan` extra; ``None`` if installed or not needed."""
         if len(self._values) <= _MAX_WITHOUT_ENGINE or find_spec("hyperscan") is not None:
             return None
         speed = max(1, round(1 / (_PER_MEGABYTE + _PER_VALUE * len(self._values))))
@@ -90,7 +90,7 @@ def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
 
 
 def choose_finder() -> Callable[[Sequence[SearchPattern]], PatternFinder]:
-    """The engine of `scan`, if it is installed and pays; else a search for each text by itself."""
+    """Return the fast engine if the `scan` extra is installed, otherwise the pure Python search."""
     return PurePythonFinder if find_spec("hyperscan") is None else LazyEngineFinder
 
 
@@ -147,5 +147,5 @@ class MaskEngine:
 
 
 def _make_filler(number: int) -> SearchPattern:
-    """A text that hardly any data has: in UTF-8, none."""
+    """Return a pattern that is unlikely to occur in any data, and cannot occur in UTF-8."""
     return SearchPattern(bytes((128 + number % 128, 128 + number // 128)) * 4)

@@ -90,7 +90,7 @@ def _read_text(path: str) -> str:
 
 
 def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
-    """The environment of npm behind the broker: placeholders are in the place of its logins."""
+    """Return npm's environment behind the broker, with placeholders instead of its credentials."""
     from .broker_client import request_placeholder
 
     environment = dict(prepared.environment)
@@ -111,8 +111,9 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
 
 
 def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes | None]:
-    """npm's global file with the credentials in it; ``None`` if there are none, or npm does not tell where that file
-    is.
+    """Return npm's global file with the credentials added.
+
+    Returns ``None`` if there are no credentials, or if npm does not report the file's path.
 
     Args:
         program: npm, or what is installed beside it.
@@ -160,10 +161,10 @@ def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
 def serve_global_npmrc(
     program: str, environment: dict[bytes, bytes], text: bytes, files: MemoryFiles | None, *, inherited: bool
 ) -> MemoryFiles | None:
-    """Give npm the global file, in the place of the variables unless it is pnpm.
+    """Give npm the global file instead of the variables. pnpm gets both.
 
     Args:
-        files: the files with the earlier one, which is renewed there.
+        files: the in-memory files of a previous call, in which the file is replaced.
         inherited: whether this process becomes npm.
     """
     from ..system.supervision.files import MemoryFiles

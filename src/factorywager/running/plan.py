@@ -132,9 +132,7 @@ def build_plan(resources: RunResources) -> RunPlan:
 
 
 def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: Mapping[bytes, bytes]) -> Iterator[Ref]:
-    """The entries behind the references that `prepare_environment` will resolve, so that an earlier prompt
-    can name them.
-    """
+    """Yield the entries that `prepare_environment` will resolve, so an earlier prompt can name them."""
     from ..formats.dotenv import read_values
     from ..system.files.reading import read_regular_file
 

@@ -14,7 +14,7 @@ _SCHEME = SCHEME.encode()
 
 
 def find_references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = True) -> dict[bytes, Reference]:
-    """The entries that variables refer to.
+    """Return the reference in each variable that has one.
 
     Args:
         where: where the variables are, for errors: ``the environment``.

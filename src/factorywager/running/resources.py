@@ -208,7 +208,7 @@ class RunResources:
         return self.broker.wrap_in_sandbox(program, [*paths.values()])
 
     def _write_files(self, files: Sequence[tuple[DeliveryFile, bytes]]) -> dict[bytes, bytes]:
-        """Returns the variables with their paths."""
+        """Write the files, and return each variable with its file's path."""
         paths: dict[bytes, bytes] = {}
         written: dict[str, tuple[str, bytes]] = {}
         for file, value in files:

@@ -34,7 +34,7 @@ class TemplateSlot(NamedTuple):
 
 
 class TemplateError(ValueError):
-    """A place that cannot be read.
+    """An invalid expression in a template.
 
     Attributes:
         line, column: where it stands, counted from 1.
@@ -50,7 +50,7 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
     """The parts of a template.
 
     Raises:
-        TemplateError: a place holds neither a name nor a reference, names an unknown filter, or has no end.
+        TemplateError: an expression is neither a name nor a reference, has an unknown filter, or is not closed.
     """
     parts: list[str | TemplateSlot] = []
     at = 0
@@ -79,7 +79,7 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
 
 
 def render_template(parts: list[str | TemplateSlot], values: Mapping[str, str]) -> str:
-    """The template with these values, by the names and references in its places."""
+    """Return the template with each slot replaced by the value of its name or reference."""
     return "".join(
         part if isinstance(part, str) else apply_filters(values[part.wanted], part.filters) for part in parts
     )

@@ -73,7 +73,7 @@ class RunWatch(Generic[T]):
         self._since = 0
 
     def start(self) -> None:
-        """Listen to the store, before anything is read of it."""
+        """Subscribe to the store's changes, before anything is read from it."""
         self._since = time.time_ns()
         try:
             self._watch = run(self._operations.watch(None))

@@ -31,7 +31,8 @@ ANY_OWNER: Final = "*"
 """The owner of a field: every sync may change it."""
 
 _FIELD_REVISION_PREFIX: Final = "field:"  # begins the revision of a field
-# What a wrapped store may have.  `FieldsStore` has each only if that store does, because abilities are detected so.
+# What a wrapped store may have.  `FieldsStore` has each only if that store does, because that is how capabilities are
+# detected.
 _UNCHANGED: Final = ("where", "examine", "check_limits", "lasting", "text_only", "longest_value", "shares_places")
 _ROUTED: Final = (
     *("create", "exists", "purge", "revisions", "revision", "revise"),
@@ -51,7 +52,7 @@ class FieldAccess(Protocol):
         ...
 
     def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
-        """Replace the fields by what ``make`` returns, without losing another client's change; ``None`` leaves them.
+        """Replace the fields with the callback's result, without losing concurrent changes. ``None`` keeps them.
 
         Returns:
             Whether they were changed.

@@ -45,7 +45,7 @@ class TransfersFullEntries(Protocol):
     """
 
     def snapshot(self, terms: Terms) -> Flow[Iterator[FullEntry]]:
-        """Every entry, as all of them are at this moment; each is read when it is asked for."""
+        """Return a consistent snapshot of all entries. Each is read lazily."""
         ...
 
     def get_full_entries(self, refs: Sequence[Ref], terms: Terms) -> Flow[Sequence[FullEntry | None]]:
@@ -53,5 +53,5 @@ class TransfersFullEntries(Protocol):
         ...
 
     def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
-        """Make entries what ``decide`` returns, as one change; it may be called more than once."""
+        """Atomically store what ``decide`` returns for each entry. It may be called more than once."""
         ...

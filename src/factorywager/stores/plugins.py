@@ -27,7 +27,7 @@ class Plugins:
         self.kind = kind
 
     def list_declared(self) -> list[tuple[str, str]]:
-        """The name and the package of each.  Imports none of it."""
+        """Return the name and package of each plugin, without importing any."""
         found = {(point.name, point.dist.name if point.dist else "an unnamed package") for point in self._points()}
         return sorted(found)
 
@@ -55,12 +55,12 @@ class Plugins:
             raise self.make_load_error(name, error, advice) from error
 
     def make_load_error(self, name: str, error: Exception, hint: str | None) -> UnavailableError:
-        """The error for one whose code raised another."""
+        """Return the error for a plugin that raised an exception while loading."""
         missing = f" ({error.name})" if isinstance(error, ImportError) and error.name else ""
         return self.make_error(name, f"failed to load: {type(error).__name__}{missing}", hint)
 
     def make_error(self, name: str, what: str, hint: str | None = None) -> UnavailableError:
-        """The error for one that cannot be used."""
+        """Return the error for a plugin that cannot be used."""
         return UnavailableError(f"the {self.kind} {name!r} {what}", hint=hint)
 
     def _points(self) -> Sequence[EntryPoint]:

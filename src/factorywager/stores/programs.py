@@ -62,12 +62,12 @@ def run_store_command(
 
     Args:
         argv: the program's name, or its absolute path, and its arguments.
-        here: run it in the current directory instead of the user's home directory.
-        longest: the most bytes that it may print.
+        in_cwd: run it in the current directory instead of the user's home directory.
+        max_output: the most bytes that it may print.
 
     Raises:
         PlatformError: there is no such program.
-        DeadlineError: it did not end in time.
+        DeadlineError: it did not exit in time.
     """
     environment = {name: text for name, text in os.environ.items() if not name.startswith(_WITHHELD)}
     environment |= {name: path for name in _PATH_VARIABLES if (path := resolve_path_variable(name))}

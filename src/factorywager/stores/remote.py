@@ -111,7 +111,7 @@ def map_names(
     is_abandoned = False
 
     def run_sequentially() -> Flow[None]:
-        """Until the answers take long on average, or the task that asks is canceled."""
+        """Stop when the average response time exceeds the threshold, or the calling task is canceled."""
         began = monotonic()
         for count, name in enumerate(names[1:], 1):
             found[name] = yield from one(name)
@@ -211,12 +211,12 @@ class BatchWriteMixin:
 def find_ignored_writes(
     refs: Mapping[str, Ref], written: Mapping[str, str], now: Mapping[str, str], service: str
 ) -> Mapping[Ref, StoreError]:
-    """The errors for secrets that have another value after a write than the one that was written.
+    """Return an error for each secret whose value after a write differs from the one that was written.
 
     Args:
-        refs: the entries, by their secrets' names.
-        now: what the service's answer shows.
-        service: its usual name.
+        refs: the entries, by their names on the server.
+        now: the values in the server's response.
+        service: the product's name, for messages.
     """
     return {
         ref: ConflictError(
@@ -249,10 +249,10 @@ class LooksUpRevision(Protocol):
     """Is `abilities.Revises`, and can look up one entry's revision, because its listing may be minutes out of date."""
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        """The present state of an entry, as `revisions` has it; ``None`` if there is none.
+        """Return an entry's current revision, as in `revisions`, or ``None`` if it does not exist.
 
         Args:
-            since: a state that it had; no earlier one is returned.
+            since: a revision that the entry is known to have had. No older one is returned.
         """
         ...
 

@@ -49,10 +49,10 @@ class RestResponse(NamedTuple):
     def parse(
         cls, status: int, raw: bytes | bytearray, kind: Callable[[Mapping[str, Any]], object] = lambda _error: None
     ) -> RestResponse:
-        """The answer with this status and body.  A body that is not JSON comes from a program in between, as a proxy.
+        """Parse a response. A body that is not JSON comes from an intermediary, such as a proxy.
 
         Args:
-            kind: finds an error's name in the member ``error``; without it, the status stands for the name.
+            kind: extracts the error code from the body's ``error`` object. By default, the status is the code.
         """
         try:
             body = json.loads(raw or b"{}")
@@ -72,7 +72,7 @@ class RestResponse(NamedTuple):
 
     @property
     def rejection(self) -> str | None:
-        """For a login's answer: the service's code if it rejected the credentials, which deletes offline copies."""
+        """For a login response: the service's code if it rejected the credentials, which deletes offline copies."""
         return self.kind if self.status in _REJECTION_STATUSES else None
 
     @property
@@ -88,12 +88,12 @@ class ServiceErrors:
     """An `ErrorTranslator` that maps a service's final error responses to exceptions with a table.
 
     Each error gets the store's name and the service's own code, and never the service's text, which may quote what was
-    sent.  If there is no answer, the error is the reason for that.
+    sent.  If there is no response, the error is the reason for that.
 
     Args:
         service: as part of a sentence: ``the Key Vault``.
-        meanings: the class, message and hint of errors, by an answer's kind or status.
-        refused: the hint for every other answer.
+        meanings: the class, message and hint of errors, by a response's kind or status.
+        refused: the hint for every other response.
         away: the hint while the service is not available.
     """
 
@@ -139,7 +139,10 @@ class RestAccess(Protocol):
     def url(self) -> str: ...
 
     def headers(self, action: str, body: bytes | None) -> Mapping[str, str]:
-        """The headers that prove the login; ``action`` is what is asked, where the path does not contain it."""
+        """Return the authentication headers.
+
+        ``action`` names the operation, for APIs that do not put it in the path.
+        """
         ...
 
 
@@ -209,11 +212,11 @@ class RestClient:
     def ask(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None, action: str = ""
     ) -> Flow[RestResponse]:
-        """The answer to a request that may be done twice; it is final.
+        """Send an idempotent request with retries, and return the final response.
 
         Raises:
             UnavailableError: the service cannot be reached.
-            DeadlineError: it did not serve in time.
+            DeadlineError: it did not respond in time.
             AuthenticationError: there are no credentials.
         """
         given = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
@@ -256,7 +259,7 @@ class RestStore:
         self._api.close()
 
     def _infos(self, refs: Iterable[Ref | None], service: str | None) -> list[Info]:
-        """The result of `list`; ``None`` stands for a secret that is no entry."""
+        """Build the result of `list`. ``None`` stands for a secret whose name does not decode to a `Ref`."""
         return sorted({Info(*ref, self.name) for ref in refs if ref is not None and service in (None, ref.service)})
 
 
@@ -267,16 +270,16 @@ def send_unauthenticated(
     throttle: Throttle,
     translate: ErrorTranslator,
 ) -> Flow[RestResponse]:
-    """The final answer to a request that needs no login, such as the login itself.
+    """The final response to a request that needs no login, such as the login itself.
 
     Args:
         request: makes it anew for each try.
         throttle: of the service that is asked.
-        translate: the error if there is no answer.
+        translate: the error if there is no response.
 
     Raises:
         UnavailableError: the service cannot be reached.
-        DeadlineError: it did not serve in time.
+        DeadlineError: it did not respond in time.
     """
 
     def send() -> Flow[RestResponse]:
@@ -288,7 +291,7 @@ def send_unauthenticated(
 def fetch_page(
     client: HttpClient, url: str, deadline: Deadline, headers: Mapping[str, str] = MappingProxyType({})
 ) -> Flow[HttpResponse]:
-    """The page at an address; a server that asks to be left alone for some seconds is asked again after that.
+    """GET a URL. If the response has ``Retry-After``, wait and retry.
 
     Raises:
         UnavailableError: the server cannot be reached.

@@ -29,7 +29,7 @@ class SnapshotWatch:
         self._closed = False
 
     def start(self) -> Flow[None]:
-        """Take the first look: changes are reported from here on."""
+        """Take the first snapshot. Changes are reported from here on."""
         self._known = yield from self._poll()
 
     def next(self) -> Flow[Change]:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from .snapshots import Snapshot
     from .vault.store import VaultStore
 
-# Abilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
+# Capabilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
 _UNCHANGED: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
 _FOREIGN: Final = ("list_foreign", "get_foreign", "delete_foreign")
 _ROUTED: Final = (

@@ -42,7 +42,7 @@ class Branch(NamedTuple):
         return f"{self.ref}:{os.path.relpath(path, self.top).replace(os.sep, '/')}"
 
     def list_ref_files(self) -> list[str]:
-        """The paths of which one changes when the branch moves (gitrepository-layout(5))."""
+        """Return the paths of which at least one changes when the branch moves (gitrepository-layout(5))."""
         repository = os.path.join(self.top, ".git")
         with suppress(OSError):  # it is a directory
             repository = resolve_git_file(repository) or repository

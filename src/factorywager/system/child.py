@@ -127,7 +127,7 @@ class ChildProcess:
             return self._read_output(into, deadline)
         ready = wait_readable([output, self._watch], deadline)
         if ready == [self._watch]:
-            ready = wait_readable([output], Deadline(0))  # written between the two looks of one poll(2)
+            ready = wait_readable([output], Deadline(0))  # written between the two checks of one poll(2)
             if not ready:
                 return 0
         return os.readv(output, [into]) if ready else None
@@ -239,8 +239,10 @@ class ChildProcess:
                 os.killpg(self._process.pid, signal.SIGKILL)
 
     def _reap_in_thread(self) -> None:
-        """Collect the program on a thread where there is no `_open_pidfd`, and end what it has started, which may hold
-        its output open.  On macOS, a pipe that ends is the watch."""
+        """Where there is no pidfd, reap the program on a thread and kill its descendants.
+
+        Those may hold its output open. On macOS, a pipe that closes takes the place of the pidfd.
+        """
         ending = None
         if os.name != "nt":
             self._watch, ending = os.pipe()

@@ -147,6 +147,6 @@ class CompanionProcess:
         self._process.wait()
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the socket, and wait for the process that was started."""
         self.socket.close()
         self._process.wait()

@@ -66,7 +66,7 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
 
 
 def reject_tracked(path: str) -> None:
-    """Refuse a path for values if git tracks it.
+    """Reject a path for secret values if git tracks it.
 
     Raises:
         ConflictError: git tracks it, whether it is there or not.

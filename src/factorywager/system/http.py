@@ -107,7 +107,7 @@ class HttpClient:
             self._idle.pop().close()
 
     def take(self, origin: Endpoint) -> HttpConnection:
-        """An idle connection, or a new one that is not connected yet."""
+        """Return an idle connection, or a new one that is not connected yet."""
         if self._pid != os.getpid():  # a forked child: the connections are still the parent's
             self._pid, self._idle = os.getpid(), []
         for connection in list(self._idle):
@@ -125,7 +125,7 @@ class HttpClient:
         return HttpConnection(origin, self._tls(), proxy, self._name)
 
     def keep(self, connection: HttpConnection) -> None:
-        """Take back a connection whose reply was read to its end."""
+        """Return a connection to the pool, after its response was read completely."""
         if len(self._idle) < _MAX_IDLE and self._pid == os.getpid():
             self._idle.append(connection)
         else:

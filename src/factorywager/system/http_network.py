@@ -65,9 +65,10 @@ def find_proxy(host: str, port: int, *, thorough: bool) -> Proxy | None:
 
 
 def read_proxy_variables(environment: Mapping[str, str], scheme: str = "https") -> tuple[str | None, str]:
-    """The URL of the proxy that an environment names for a scheme, if it does, and the servers that are spared."""
+    """Return the proxy URL that an environment sets for a scheme, if any, and its ``NO_PROXY`` list."""
     named = {name.lower(): text for name, text in environment.items() if text and name.lower().endswith("_proxy")}
-    named |= {name: text for name, text in environment.items() if text and name in named}  # small letters come first
+    # lower-case names take precedence
+    named |= {name: text for name, text in environment.items() if text and name in named}
     return named.get(f"{scheme}_proxy") or _get_all_proxy(named), named.get("no_proxy", "")
 
 

@@ -85,7 +85,7 @@ def drop_inherited_state(*, linked: bool = True) -> None:
 
 
 def execute(program: Program) -> OSError:
-    """execve(2), for each place of the ``PATH``; returns only the most telling failure, as execvp(3) does."""
+    """Try execve(2) for each ``PATH`` entry. Return only on failure, with the most informative error."""
     if b"/" in program.argv[0]:
         return _execute(program.argv[0], program)
     found: OSError = FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
@@ -139,7 +139,7 @@ def make_start_error(program: Program, error: OSError) -> NotStartedError:
 
 
 def _describe_too_large(program: Program) -> tuple[str, int, str]:
-    """The message, status and hint for what the kernel refuses as too large without naming it (execve(2), E2BIG)."""
+    """Return the message, status and hint for E2BIG, for which execve(2) does not say what is too large."""
     sizes = {name: len(name) + len(value) + 2 for name, value in program.environment.items()}
     over = [name for name, size in sizes.items() if size > MAX_TEXT_LENGTH]
     hint = "pass large values as files: set `as` for the variable in factorywager.toml"

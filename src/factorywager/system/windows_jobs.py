@@ -37,7 +37,8 @@ class Job:
         """
         handle = ctypes.c_void_p(process)
         try:
-            self._kernel.AssignProcessToJobObject(self._job, handle)  # if refused, what it starts survives it
+            # if this fails, the process's children outlive the job
+            self._kernel.AssignProcessToJobObject(self._job, handle)
         finally:
             _library("ntdll").NtResumeProcess(handle)  # as psutil does; Popen keeps no thread's handle
 

@@ -13,7 +13,7 @@ PATIENCE: Final = 60.0  # seconds; only ever used up when a test fails, and a lo
 
 
 def eventually(condition: Callable[[], T], what: str, *, within: float = PATIENCE) -> T:
-    """The first true value of ``condition``, asked again and again until it is; fails the test after ``within``."""
+    """Poll ``condition`` and return its first true value. Fails the test after ``within``."""
     give_up = time.monotonic() + within
     pace = threading.Event()  # never set: a bounded pause between two looks, not a wait for something
     while not (result := condition()):

@@ -57,7 +57,7 @@ class BackupCollector:
         self.lost: list[str] = []
 
     def collect_items(self) -> Iterator[BackupItem]:
-        """Everything, one after the other.
+        """Yield every item that belongs in the backup.
 
         Raises:
             NotFoundError: the store is empty, which is more often a mistake than worth a backup.
@@ -149,7 +149,7 @@ def _drop_unsafe_versions(whole: FullEntry) -> FullEntry:
 def read_previous_versions(
     operations: Operations, store: Store, service: str, names: Sequence[str]
 ) -> dict[str, list[Former]]:
-    """The former values of entries, by name, the oldest first; none of a server's, which keeps them itself."""
+    """Return previous versions by name, oldest first. Empty for remote backends, which keep their own history."""
     found: dict[str, list[Former]] = {}
     if is_native(store.name) or isinstance(store, HasFormer):
 

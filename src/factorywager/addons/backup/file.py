@@ -43,7 +43,7 @@ _OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
 
 
 def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
-    """Write a backup, read it back from the disk and compare; then it gets its name.
+    """Write a backup, verify it by reading it back from disk, and then give it its final name.
 
     Returns:
         The bytes of the file.
@@ -112,7 +112,7 @@ class Backup:
         self.head: BackupHeader = next(self._decode())  # type: ignore[assignment]
 
     def read_items(self) -> Iterator[BackupItem]:
-        """Everything in it, one after the other.
+        """Yield every item in the backup.
 
         Raises:
             CorruptError: something is damaged, or its end is missing.
@@ -170,7 +170,7 @@ def _corrupt_backup_error(path: str, error: CorruptError) -> CorruptError:
 
 
 def _make_reader(descriptor: int, at: int) -> Callable[[int], bytes]:
-    """Reads on from an offset in the file's binary form; only at the end it returns less than was asked for."""
+    """Return a read function that starts at an offset in the unarmored data. Only the last read is short."""
     pieces, buffer = remove_armor(_read_chunks(descriptor)), bytearray()
 
     def read(size: int) -> bytes:
@@ -192,7 +192,7 @@ def _read_chunks(descriptor: int) -> Iterator[bytes]:
 
 
 def _split_lines(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """Each line, without its end; a last one without an end is left out, and so is missed."""
+    """Yield lines without newlines. An unterminated last line is dropped, so truncation is detected."""
     begun = bytearray()
     for piece in pieces:
         first, *others = piece.split(b"\n")

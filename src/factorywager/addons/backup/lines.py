@@ -36,7 +36,7 @@ class BackupHeader(NamedTuple):
 
 
 def is_user_entry(ref: Ref) -> bool:
-    """Whether an entry is its user's, as the key for teams is, and not one of this program's records."""
+    """Whether an entry belongs to the user (the team key does), and is not an internal record."""
     return ref == IDENTITY or not is_reserved(ref.service)
 
 
@@ -109,7 +109,7 @@ def _encode_line(said: dict[str, Any]) -> bytes:
 
 
 def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]:
-    """The head of a backup, and then its pieces.
+    """Yield the backup's header, then its items.
 
     Raises:
         CorruptError: it is no backup, or some of it is missing.

@@ -22,10 +22,10 @@ _IDENTITY_BYTES: Final = 16
 
 
 def record_backup(store: str) -> None:
-    """Write down that a store has just been backed up.
+    """Record that a store has just been backed up.
 
     Raises:
-        StoreError, OSError: that cannot be written down.
+        StoreError, OSError: that cannot be recorded.
     """
     os.utime(_ensure_file(store, b""))
 
@@ -45,7 +45,7 @@ def read_identity() -> bytes:
 
 
 def _ensure_file(name: str, content: bytes) -> str:
-    """The path of a file, which is made unless it is there."""
+    """Create a file unless it exists, and return its path."""
     path = records_home(RECORDS_DIRECTORY, name)
     for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
         make_directory(directory)

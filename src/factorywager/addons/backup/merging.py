@@ -73,7 +73,7 @@ def is_superseded(here: FullEntry, there: FullEntry) -> bool:
 
 
 def merge_record(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
-    """The same for a record, of which only the latest state counts; ``None`` if it stays as it is."""
+    """Like `merge_entry`, for a record, where only the latest state counts. ``None`` if unchanged."""
     assert there.present is not None
     if here is None or here.present is None or _compare_dates(here.present.written, there.present.written) < 0:
         return there._replace(former=())
@@ -81,8 +81,9 @@ def merge_record(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
 
 
 def _merge_versions(own: Sequence[Former], others: Iterable[Former], but: Former | None = None) -> tuple[Former, ...]:
-    """Former values, and those of others that the entry has not had since, by their dates; the oldest go if they are
-    too many.
+    """Merge two histories by date, dropping the oldest versions if there are too many.
+
+    A version in ``others`` is skipped if the entry has had the same value since.
 
     Args:
         but: the present value.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 # Not `history`, which is part of the entries; nor offline copies of servers' values.
 RECORD_KINDS: Final = ("migrations", "rotations", "syncs", "leases", "integrations", LEAKS)
 
-# What `sync` remembers of its pairings is left out: without it, two values that differ are a conflict, and with it an
+# What `sync` remembers of its remotes is left out: without it, two values that differ are a conflict, and with it an
 # older one might replace a newer one.
 _SERVICES: Final = frozenset({ledger.SERVICE, MIGRATIONS, LEAKS, REVOKED})
 
@@ -47,7 +47,7 @@ class RecordStore:
         self._vault: VaultStore | None = None
 
     def snapshot(self) -> Flow[Iterator[FullEntry]]:
-        """All of them; none if nothing was ever written down.
+        """Return all records of this kind; empty if there are none.
 
         Raises:
             StoreError: they cannot be opened.
@@ -102,7 +102,7 @@ class RecordStore:
         return self._vault
 
     def _reconcile_keys(self, vault: VaultStore, given: Sequence[FullEntry]) -> Flow[Sequence[FullEntry]]:
-        """The records as those here can be read beside them: fingerprints belong to a key, and there may be another.
+        """Adapt restored records to the local ones, whose fingerprint key may be different.
 
         The keys of the runs in the backup become earlier ones then.  Marks of revoked values under another key mean
         nothing, and are left out.

@@ -86,7 +86,7 @@ class BackupRestorer:
         self._keys = KeyRecords((), (), ())
 
     def restore(self, backup: Backup) -> None:
-        """Check all of it, and then put it into the store.
+        """Verify the whole backup, then merge it into the store.
 
         Raises:
             CorruptError: some of it is damaged or missing; nothing was changed.
@@ -210,7 +210,7 @@ class BackupRestorer:
         return made if self._is_dry_run else encrypt_entry(made, like.present.value, self._keys)
 
     def _merge_each(self, store: Store, service: str, given: Sequence[FullEntry]) -> None:
-        """Merge entries one by one, in stores without a common change.  One that fails does not stop the others."""
+        """Merge entries one by one, for stores without transactions. A failure does not stop the others."""
         operations, names = self._operations, [each.ref.name for each in given]
         infos = {info.name: info for info in run(operations.list(service))}
         found = run(operations.get_readable(service, [name for name in names if name in infos]))
@@ -342,9 +342,8 @@ def _split_into_batches(pieces: Iterator[BackupItem], most: int | None) -> Itera
 
 
 def _check_record_format(piece: BackupEntry) -> None:
-    """
-    Raises:
-        UnavailableError: a later version wrote down these runs.
+    """Raises:
+    UnavailableError: a later version recorded these runs.
     """
     if piece.room and piece.whole.ref == Ref(ledger.SERVICE, "format") and piece.whole.present is not None:
         ledger.FORMAT.check_version_record(piece.whole.present.value)

@@ -41,7 +41,7 @@ class CaseSet:
         self._only = only
 
     def add(self, *found: Worker | Case | SkippedCase, rename: Callable[[Case], Case] = lambda case: case) -> None:
-        """Take cases in, each through ``rename``; a worker's cases one by one, and the worker to stop it."""
+        """Add cases, passing each through ``rename``. A worker adds all its cases, and is stopped on close."""
         for each in found:
             if isinstance(each, Worker):
                 self.stack.callback(each.stop)
@@ -69,7 +69,7 @@ class BenchOutcome(NamedTuple):
 
 
 class Bench(CaseSet):
-    """Measures one store, with made-up values in a service of its own with a random name.
+    """Measures one store, with fake values in a service of its own with a random name.
 
     `prepare`, `measure` and `clear` are flows, in this order; `clear` must run however the others end.
 
@@ -95,7 +95,7 @@ class Bench(CaseSet):
         return self._scratch.service
 
     def check_writable(self) -> Flow[None]:
-        """On a `DryRunOperations`: raise what storing the entries would raise."""
+        """Raise the errors that storing the entries would raise. Needs a `DryRunOperations`."""
         yield from self._scratch.fill()
 
     def prepare(self) -> Flow[None]:

@@ -45,7 +45,7 @@ class _Scale:
 
 
 def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
-    """The picture as an SVG document.
+    """Render the chart as an SVG document.
 
     Args:
         note: a line below the title, such as the machine and the date.
@@ -94,7 +94,7 @@ def _render_bar(result: Measurement, y: int, scale: _Scale, span: int) -> list[s
 
 
 def render_text_bars(results: Sequence[Measurement], width: int = 40) -> list[str]:
-    """The picture as lines of text.
+    """Render the chart as lines of text.
 
     Args:
         width: columns of the longest possible bar.

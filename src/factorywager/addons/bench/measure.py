@@ -161,7 +161,7 @@ def measure(
 
 
 def _as_work(step: Callable[[], _Schedule | None]) -> Work[_Schedule | None]:
-    """A turn blocks, and only its case knows for how long: each waits for its worker or its daemon with a limit."""
+    """Wrap a blocking measurement. Each case applies its own timeout to its worker or daemon."""
     return Work(step, Deadline(None))
 
 

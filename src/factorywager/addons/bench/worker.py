@@ -26,7 +26,7 @@ _GRACE = 30.0  # seconds in which a child deletes what it wrote, after its stand
 
 
 def serve(cases: Sequence[Case], absent: Sequence[SkippedCase] = ()) -> None:
-    """Be a worker with these cases until standard input ends."""
+    """Run as a worker for these cases until standard input ends."""
     described = [{**case._asdict(), "measure": None} for case in cases]
     _write({"cases": described, "absent": [each._asdict() for each in absent]})
     by_key = {case.key: case for case in cases}

@@ -45,7 +45,9 @@ class AwsRequest:
         self._request = request
 
     def find_signer(self, credentials: Iterable[BrokerCredential]) -> BrokerCredential | None:
-        """The one whose placeholder has signed the request; ``None`` if there is none, or nobody can sign it anew."""
+        """Return the credential whose placeholder signed the request; ``None`` if none did, or it cannot be
+        re-signed.
+        """
         if not self._can_resign:
             return None
         known = [*credentials]
@@ -87,7 +89,7 @@ def needs_digest(request: ClientRequest) -> bool:
 
 
 def _canonicalize_headers(headers: Headers) -> dict[str, str]:
-    """Their values as they are signed, by their names in small letters."""
+    """Return the canonical header values for signing, by lowercase name."""
     found: dict[str, list[str]] = {}
     for name, value in headers:
         found.setdefault(name.decode().lower(), []).append(" ".join(value.decode("latin-1").split()))

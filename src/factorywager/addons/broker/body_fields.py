@@ -51,7 +51,7 @@ def has_fields(headers: Headers) -> bool:
 
 
 def parse_body_fields(headers: Headers, body: bytes) -> Iterator[BodyField]:
-    """The fields of a form, or the texts in an object of JSON; none in a body that is neither."""
+    """Return the fields of a form, or the strings in a JSON object; none for any other body."""
     if _get_content_type(headers) != _FORM:
         yield from _parse_json_members(body)
         return

@@ -83,7 +83,7 @@ class BrokeredRun:
         return frozenset([*match_declared(self._options.give, manifest), *manifest.agents.get("give", ())])
 
     def select_variables(self, project: Project, names: Sequence[str]) -> list[str]:
-        """Those of these declared variables whose values are read: for requests, or for the command itself.
+        """Return the declared variables whose values must be read, for requests or for the command itself.
 
         Raises:
             AccessDeniedError: the project has rules, and its user has not allowed it as it is now.
@@ -151,7 +151,7 @@ class BrokeredRun:
     def route_environment(
         self, program: str, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
     ) -> ChildEnvironment:
-        """The environment of a command behind the broker, which has the values from now on.
+        """Hand the values to the broker, and return the environment for the command behind it.
 
         Raises:
             PlatformError: the broker cannot work.
@@ -306,7 +306,7 @@ class BrokeredRun:
         }
 
     def _report(self, program: str, left: Sequence[str], inherited: Sequence[str], warnings: Sequence[str]) -> None:
-        """Say what the command gets and what not: each time to a person, and once to a program."""
+        """Report which values the command gets: every time for a person, and once for a program."""
         output = self._session.output
         notes = []
         if self._placeholders:

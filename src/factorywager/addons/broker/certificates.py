@@ -57,7 +57,7 @@ class CertificateAuthority:
         self._contexts: dict[str, ssl.SSLContext] = {}
 
     def context(self, host: str) -> ssl.SSLContext:
-        """The context of a server that is called so."""
+        """Return the server-side TLS context for a host name."""
         found = self._contexts.get(host)
         if found is None:
             if len(self._contexts) == _MAX_HOSTS:

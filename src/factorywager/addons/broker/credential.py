@@ -28,7 +28,7 @@ class BrokerCredential(NamedTuple):
 
     @property
     def variable(self) -> str:
-        """Its name, if the project's file has it."""
+        """The variable's name, if the manifest declares it."""
         return "" if self.is_login else self.name
 
     def __repr__(self) -> str:
@@ -39,13 +39,13 @@ class CredentialSource(Protocol):
     """The source of the broker's credentials. All methods except `get_cached` are called on worker threads."""
 
     def get_cached(self) -> Sequence[BrokerCredential]:
-        """The credentials as they were read last; costs nothing."""
+        """Return the credentials as last read, without I/O."""
 
     def reload(self) -> Sequence[BrokerCredential]:
-        """The credentials, read again from the project's file and the store: after a refusal, and after a 401.
+        """The credentials, read again from the manifest and the store: after a rejection, and after a 401.
 
         A failure to read leaves them as they were.
         """
 
     def record_use(self, outcome: str, name: str, request: str) -> None:
-        """Keep a record that a request has ``used`` a value, or was ``refused`` one."""
+        """Record that a request ``used`` a value, or was ``refused`` one."""

@@ -45,7 +45,7 @@ class DatabaseTarget(NamedTuple):
 
 
 def parse_database_url(value: bytes | None) -> DatabaseTarget | None:
-    """The database to which a value leads; ``None`` for any other value, and for several servers."""
+    """Return the database that a URL points to; ``None`` for other values, and for several servers."""
     text = (value or b"").decode(errors="replace").strip()
     scheme = SCHEME.match(text)
     if scheme is None or scheme["jdbc"] or find_userinfo(text) is None:
@@ -64,7 +64,7 @@ def parse_database_url(value: bytes | None) -> DatabaseTarget | None:
 def authorize_database(
     placeholder: bytes, engine: str, credentials: Iterable[BrokerCredential]
 ) -> tuple[BrokerCredential, DatabaseTarget]:
-    """The credential with this placeholder, and the database to which its value leads.
+    """Return the credential with this placeholder, and the database that its value points to.
 
     Raises:
         Refusal: there is none, or no rule allows it.

@@ -24,7 +24,7 @@ _BROKER_TLS_OPTIONS: Final = {
 def rewrite_database_url(
     value: bytes | None, placeholder: str, proxy: str, environment: Mapping[str, str], bundle: str = ""
 ) -> str | None:
-    """The URL that a program gets for a database's: it leads to the broker, which speaks TLS in its place.
+    """Return a database URL that points to the broker, which handles TLS for the client.
 
     Args:
         proxy: the broker's URL.

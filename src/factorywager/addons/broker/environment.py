@@ -57,7 +57,7 @@ class CaBundle(NamedTuple):
 
 
 def collect_ca_bundle(environment: Mapping[str, str]) -> CaBundle:
-    """The authorities that programs with this environment trust: those that it names, and else the system's.
+    """Return the CAs that programs with this environment trust: the configured ones, or else the system's.
 
     On Windows, programs trust the system's in either case.
     """
@@ -119,7 +119,7 @@ def build_proxy_environment(
     paths: Sequence[str],
     rules: Sequence[AllowedRequest] = (),
 ) -> dict[bytes, bytes]:
-    """An environment that leads a program to the broker.
+    """Return an environment that routes a program through the broker.
 
     Requests without TLS, such as those to a server under development, do not pass the broker.
 

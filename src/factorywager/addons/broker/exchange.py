@@ -168,7 +168,7 @@ class _RequestFiller:
         return name, value
 
     def fill_body(self) -> bytes:
-        """The body, with a value where a placeholder is all of a field.
+        """Return the body, with each field that consists of a placeholder replaced by its value.
 
         Elsewhere it may have placeholders: an agent's requests to its model quote what programs have printed.
         """
@@ -222,7 +222,7 @@ class _RequestFiller:
         return marked.replace(SECRET_MARKER, escaped)
 
     def _fill_text(self, text: bytes, *, parameter: str = "", place: str = "") -> bytes:
-        """The text with its values; the same object if it has none.
+        """Replace the placeholders in a text. Returns the same object if there are none.
 
         Args:
             parameter: the one of the query that it is the value of, as the URL has it.

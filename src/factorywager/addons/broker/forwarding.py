@@ -47,7 +47,7 @@ class HttpPeer:
         self.http = h11.Connection(role, max_incomplete_event_size=MAX_HEAD_BYTES)
 
     async def read_event(self) -> Event:
-        """The next one, when it is complete."""
+        """Return the next complete HTTP event."""
         while (event := self.http.next_event()) is h11.NEED_DATA:
             data = await self.stream.read()
             if self.http.their_state is h11.IDLE and not data.isascii() and b"\n" not in self.http.trailing_data[0]:
@@ -57,7 +57,7 @@ class HttpPeer:
         return event
 
     async def read_body(self, most: int) -> list[h11.Event]:
-        """The next events, to the end of a body; one of more bytes is read only so far."""
+        """Read events until the body ends or exceeds the size limit."""
         if self.http.they_are_waiting_for_100_continue:
             await self.send(h11.InformationalResponse(status_code=100, headers=[]))
         events: list[h11.Event] = []
@@ -98,7 +98,7 @@ class Forwarder:
             self._server = None
 
     async def serve(self, answer: Callable[[ClientRequest], Awaitable[bool]], host: str = "", port: int = 0) -> None:
-        """Read the client's requests, until it ends or an answer is the last one.
+        """Serve the client's requests until it disconnects or a response closes the connection.
 
         Args:
             host, port: the server to which they go, if it is known.
@@ -122,7 +122,7 @@ class Forwarder:
             self.close()
 
     async def forward(self, request: ClientRequest) -> bool:
-        """Pass a request on whose head was read; whether another one may follow."""
+        """Forward a request whose headers have been read. Returns whether another request may follow."""
         client, values = self._client, self._values
         request, ahead = await self._read_ahead(request)
         try:
@@ -173,7 +173,7 @@ class Forwarder:
         return HttpPeer(await self._routes.connect(host, port, protocol="http/1.1"), h11.CLIENT)
 
     async def _read_ahead(self, request: ClientRequest) -> tuple[ClientRequest, list[Event]]:
-        """The request with what must be known of its body, and the events of that, if they were read for it."""
+        """Read the body first if the request needs it. Returns the request and the buffered events."""
         if self._values is None:
             return request, []
         if needs_digest(request):
@@ -195,7 +195,7 @@ class Forwarder:
         *,
         is_last: bool = False,
     ) -> bool:
-        """Answer in a server's place; whether another request may follow.
+        """Respond instead of the server. Returns whether another request may follow.
 
         Args:
             request: ``None`` if it could not be read.
@@ -232,7 +232,7 @@ class Forwarder:
         return self._server, True
 
     async def _forward_body(self, ahead: Iterable[Event], server: HttpPeer | None) -> None:
-        """Pass a request's body on.
+        """Forward a request's body.
 
         It is read to its end even if no server takes it: many clients read an answer only after their last byte.
 
@@ -260,7 +260,7 @@ class Forwarder:
     async def _forward_response(
         self, server: HttpPeer, request: ClientRequest, head: AdmittedRequest, restorer: ResponseMasker | None
     ) -> None:
-        """Pass an answer on, to its end or to another protocol; all that is there is written at once.
+        """Forward a response until it ends or switches protocols, batching the available data into one write.
 
         Raises:
             h11.RemoteProtocolError: it is not complete, or not HTTP.
@@ -298,7 +298,7 @@ class Forwarder:
     def _mask_response_head(
         self, event: h11.Response | h11.InformationalResponse, request: ClientRequest, restorer: ResponseMasker | None
     ) -> h11.Event:
-        """The head of an answer, for the client."""
+        """Return the response's status line and headers, masked for the client."""
         headers, reason = event.headers.raw_items(), event.reason
         if restorer is not None:
             headers = [(name, restorer.mask(value)) for name, value in headers]
@@ -329,7 +329,7 @@ class Forwarder:
         return await self.reject(Rejection(502, f"{request.host} {fault}"), request, sending)
 
     async def _finish_request(self, sending: asyncio.Task[None] | None) -> bool:
-        """Wait for the rest of a request's body, as long as some comes; whether another request may follow."""
+        """Wait for the rest of the request body while data arrives. Returns whether another request may follow."""
         client, arrived = self._client, -1
         while sending is not None and not sending.done() and client.stream.bytes_received > arrived:
             arrived = client.stream.bytes_received
@@ -352,5 +352,5 @@ def _lowercase_names(headers: Headers) -> Headers:
 
 
 def _disable_compression(headers: Headers) -> Headers:
-    """A request's headers that ask for an answer in which a value can be seen."""
+    """Return request headers that ask for an uncompressed response, so that values can be masked."""
     return [*(each for each in headers if each[0].lower() != b"accept-encoding"), (b"Accept-Encoding", b"identity")]

@@ -20,7 +20,7 @@ _LOOPBACK_ADDRESS: Final = re.compile(r"127(\.[0-9]{1,3}){3}")
 class HostPolicy:
     """The default policy, which lets every server pass."""
 
-    suggests_rules = True  # whether a refusal has the command that allows the server
+    suggests_rules = True  # whether a rejection has the command that allows the server
 
     def allows(self, host: str, port: int) -> bool:
         """Whether a server that no rule names may be reached."""
@@ -46,7 +46,7 @@ class HostPolicy:
         return format_server(host, port)
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:
-        """Have the user told that these ports of this machine cannot be forwarded into the sandbox."""
+        """Tell the user that these local ports cannot be forwarded into the sandbox."""
 
 
 class BlockedHostRejection(Rejection):
@@ -93,7 +93,7 @@ def is_allowed(hosts: Iterable[str], rules: Iterable[AllowedRequest], host: str,
 
 
 def list_loopback_ports(hosts: Iterable[str]) -> list[tuple[str, int]]:
-    """The addresses and ports at which a client looks for those of these servers that are on this machine."""
+    """Return the addresses and ports that clients use for the local servers among these."""
     found = []
     for text in hosts:
         entry = parse_host(text)

@@ -75,10 +75,10 @@ class Http2Forwarder:
         self._rejected: set[int] = set()
         self._greeted = asyncio.Event()  # the client has the server's settings, before which it takes nothing else
         self._last = 0  # the number of the latest request
-        self._uncounted = 0  # bytes of refusals, for which the client will give room to the server
+        self._uncounted = 0  # bytes of rejections, for which the client will give room to the server
 
     async def serve(self, routes: Connector) -> None:
-        """Pass everything on, until one of the two ends the connection."""
+        """Forward frames until either side closes the connection."""
         if not await self._client.read_preface(_PREFACE):
             return
         try:
@@ -103,14 +103,14 @@ class Http2Forwarder:
             self._server.stream.close()
 
     async def reject_connection(self, refusal: Rejection) -> None:
-        """Answer the first request with a refusal, without connecting to the server."""
+        """Answer the first request with a rejection, without connecting to the server."""
         if await self._client.read_preface(_PREFACE):
             await self._reject_first(refusal)
 
     async def _relay(
         self, source: Http2Peer, target: Http2Peer, work: Callable[[ReceivedFrame], Awaitable[None]]
     ) -> None:
-        """Do this with each frame that one of the two sends."""
+        """Handle each frame that one peer sends."""
         try:
             async for frames in source.read_frames():
                 for received in frames:
@@ -159,7 +159,7 @@ class Http2Forwarder:
                 self._exchanges.pop(stream, None)
 
     async def _forward_request(self, stream: int, fields: Headers, *, ends: bool) -> None:
-        """Pass the head of a request on, or refuse it."""
+        """Forward a request's headers, or reject the request."""
         await self._flush()
         try:
             request = _parse_request(fields, self._host, self._port)
@@ -204,7 +204,7 @@ class Http2Forwarder:
             self._exchanges.pop(stream, None)
 
     async def _forward_response(self, stream: int, exchange: _Exchange, fields: Headers, *, ends: bool) -> None:
-        """Pass the head of an answer on, or the fields at its end."""
+        """Forward a response's headers or trailers."""
         if (b":status", b"401") in fields or (b"grpc-status", _UNAUTHENTICATED) in fields:
             await self._flush()
             await self._values.handle_unauthorized(exchange.request, exchange.head, fields)
@@ -215,7 +215,7 @@ class Http2Forwarder:
         self._client.put_headers(stream, fields, ends=ends)
 
     def _put_data(self, frame: DataFrame, restorer: ResponseMasker | None) -> None:
-        """Pass a part of an answer on without its values; without anything if nobody waits for it.
+        """Forward response data with its values masked. If no client waits for it, send zeros instead.
 
         All its bytes count: the client gives the server room for as many as it gets.
         """
@@ -237,7 +237,7 @@ class Http2Forwarder:
     # Refusals
 
     def _reject(self, stream: int, refusal: Rejection, fields: Headers) -> None:
-        """Answer a request in the server's place."""
+        """Respond to a request instead of the server."""
         if _is_grpc(fields):
             status = _PERMISSION_DENIED if refusal.status < 500 else _UNAVAILABLE
             said = quote(refusal.text, safe=_GRPC_MESSAGE_SAFE).encode()
@@ -253,7 +253,7 @@ class Http2Forwarder:
             self._uncounted += len(text)
 
     async def _reject_first(self, refusal: Rejection) -> None:
-        """Answer one request in the place of a server that cannot be reached; the next one makes a new connection."""
+        """Reject one request because the server is unreachable. The next request opens a new connection."""
         client = self._client
         client.put(SettingsFrame(0))
         with suppress(TimeoutError, ConnectionResetError, HyperframeError, HPACKError):
@@ -277,7 +277,7 @@ def _is_grpc(fields: Headers) -> bool:
 
 
 def _parse_request(fields: Headers, host: str, port: int) -> ClientRequest:
-    """The head of a request, as one of HTTP/1.1 has it.
+    """Convert HTTP/2 request headers to their HTTP/1.1 form.
 
     Raises:
         Refusal: it lacks a part.
@@ -296,7 +296,7 @@ def _parse_request(fields: Headers, host: str, port: int) -> ClientRequest:
 def _build_request_fields(
     fields: Headers, request: ClientRequest, head: AdmittedRequest, *, uncompressed: bool
 ) -> Iterator[tuple[bytes, bytes]]:
-    """The fields of a request, with its values.  Nobody on the way keeps one to refer to it later (RFC 7541, 7.1.3).
+    """Return the request's header fields with real values, marked never-indexed (RFC 7541, 7.1.3).
 
     Args:
         uncompressed: whether the answer must be one in which a value can be seen.

@@ -53,7 +53,7 @@ class Http2Peer:
         return begins
 
     async def read_frames(self) -> AsyncIterator[Sequence[ReceivedFrame]]:
-        """What it sends, as many frames together as have come.
+        """Read the peer's frames, in batches of as many as have arrived.
 
         Raises:
             HyperframeError: it does not speak HTTP/2.
@@ -84,7 +84,7 @@ class Http2Peer:
             self._received += data
 
     def decode_headers(self, head: HeadersFrame) -> list[HeaderTuple]:
-        """Those of a head that it has sent.  Each head must be read, in their order.
+        """Decode a header block from the peer. Every block must be decoded, in order.
 
         Raises:
             HPACKError: that cannot be done.
@@ -92,7 +92,7 @@ class Http2Peer:
         return [*self._decoder.decode(head.data, raw=True)]
 
     def forward_settings(self, frame: SettingsFrame, other: Http2Peer) -> None:
-        """Pass its settings on to the other one, within the limits of the broker."""
+        """Forward this peer's settings to the other peer, within the broker's limits."""
         settings = frame.settings
         if (size := settings.get(frame.HEADER_TABLE_SIZE)) is not None:
             self._encoder.header_table_size = min(size, _HEADER_TABLE_BYTES)
@@ -105,12 +105,12 @@ class Http2Peer:
         other.put(frame)
 
     def put(self, *frames: Frame | bytes) -> None:
-        """Have frames sent to it."""
+        """Queue frames for the peer."""
         for frame in frames:
             self._ready += frame if isinstance(frame, bytes) else frame.serialize()
 
     def put_headers(self, stream: int, fields: Iterable[tuple[bytes, bytes]], *, ends: bool) -> None:
-        """Have a head sent to it.
+        """Queue a header block for the peer.
 
         Args:
             ends: whether nothing follows on its stream.
@@ -137,7 +137,7 @@ class Http2Peer:
 
 
 def _append_header_frame(head: HeadersFrame | None, frame: Frame) -> HeadersFrame:
-    """A head with its next part."""
+    """Append the next frame to a header block."""
     if head is None and isinstance(frame, HeadersFrame):
         return frame
     if head is None or not isinstance(frame, ContinuationFrame) or frame.stream_id != head.stream_id:

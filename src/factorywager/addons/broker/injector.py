@@ -46,11 +46,11 @@ class CredentialInjector:
         return await self._check_with_reload(lambda known: admit_request(request, known))
 
     async def admit_database(self, placeholder: bytes, engine: str) -> tuple[BrokerCredential, DatabaseTarget]:
-        """See `admit_database.authorize_database`."""
+        """See `database.authorize_database`."""
         return await self._check_with_reload(lambda known: authorize_database(placeholder, engine, known))
 
     async def _check_with_reload(self, check: Callable[[Sequence[BrokerCredential]], T]) -> T:
-        """What the check returns; what it refuses is looked at again with the credentials as they are by now.
+        """Return the result of a check. After a rejection, retry with reloaded credentials.
 
         So what follows a new rule, or a new value, works.
 
@@ -69,7 +69,7 @@ class CredentialInjector:
             raise
 
     def get_replacements(self, request: ClientRequest, head: AdmittedRequest) -> Mapping[bytes, bytes]:
-        """The texts that the answer to a request may repeat, with those that the client has in their place.
+        """Return the texts that a response may echo, each with its replacement for the client.
 
         Any answer of a server may have a value that it got before.
         """
@@ -80,12 +80,12 @@ class CredentialInjector:
         return {**self._known.get(server, {}), **head.encoded}
 
     def record_request(self, request: ClientRequest, head: AdmittedRequest) -> None:
-        """Keep a record of what a server has got."""
+        """Record which values a server has received."""
         for credential in head.used:
             self.record_use(credential, head.rules.get(credential.name) or str(request))
 
     def record_use(self, credential: BrokerCredential, request: str) -> None:
-        """Keep a record of a use."""
+        """Record one use of a credential."""
         if credential.variable:
             self._record("used", credential.name, request)
 
@@ -95,7 +95,7 @@ class CredentialInjector:
             self._record("untrusted", "", host if port == 443 else f"{host}:{port}")
 
     async def handle_unauthorized(self, request: ClientRequest, head: AdmittedRequest, headers: Headers) -> None:
-        """Take note that a server wants another login, or none yet.
+        """Handle a response that asks for credentials, or for different ones.
 
         Args:
             headers: of its answer.
@@ -105,14 +105,14 @@ class CredentialInjector:
             await self.reload_if_due()
 
     async def reload_if_due(self) -> None:
-        """Read them again after a server has not accepted one, but not after each time."""
+        """Reload the credentials after a server has rejected one. Rate-limited."""
         now = asyncio.get_running_loop().time()
         if now >= self._next_reload:
             self._next_reload = now + _MIN_RELOAD_INTERVAL
             await self._reload()
 
     async def close(self) -> None:
-        """Wait until all records are kept."""
+        """Wait until all records are written."""
         await asyncio.to_thread(self._recorder.shutdown)
 
     def _list_credentials(self) -> Sequence[BrokerCredential]:

@@ -30,7 +30,7 @@ class HelperLogins:
         return iter([*self._known.values()])
 
     def register(self, text: bytes) -> BrokerCredential:
-        """Keep a login; one of the same name and server replaces the earlier one, and has its placeholder.
+        """Register credentials. They replace any with the same name and server, and keep that placeholder.
 
         Raises:
             Refusal: this is none.
@@ -52,7 +52,7 @@ class HelperLogins:
         return self._known[name, server]
 
     def allow_token_realm(self, host: str, port: int, headers: Headers) -> None:
-        """Let the login of a registry for images go where the registry sends its clients for a token."""
+        """Allow a container registry's credentials to be sent to its token endpoint."""
         for name, value in headers:
             if name.lower() != b"www-authenticate" or not (found := _REALM.match(value)):
                 continue

@@ -1,6 +1,6 @@
 """`NameServer`: DNS inside the sandbox.
 
-Every name gets a stand-in address, so that the broker can tell which host a direct connection is for.  No query is
+Every name gets a synthetic address, so that the broker can tell which host a direct connection is for.  No query is
 forwarded: the broker resolves a name only after it has allowed a connection to it.
 """
 
@@ -25,7 +25,7 @@ _TTL: Final = 3600
 
 
 class NameServer:
-    """Answers DNS queries with stand-in addresses, and maps those back to names."""
+    """Answers DNS queries with synthetic addresses, and maps those back to names."""
 
     def __init__(self) -> None:
         self._addresses: dict[str, IPv4Address] = {}

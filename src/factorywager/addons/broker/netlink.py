@@ -51,7 +51,7 @@ def send_messages(protocol: int, messages: Sequence[tuple[int, int, bytes]]) -> 
 
 
 def list_device_addresses() -> list[bytes]:
-    """The packed IP addresses of this machine's network devices, other than the loopback device."""
+    """Return the binary IP addresses of this machine's network devices, except loopback."""
     found = []
     for reply in send_messages(ROUTE, [(_GET_ADDRESS, _DUMP, bytes(8))]):
         attributes = dict(_split_records(reply[8:], struct.Struct("HH")))

@@ -30,12 +30,12 @@ _PIECE: Final = re.compile(rf"(?P<set>\[(?:\\.|[^\]\\])+\])?(?(set)|\\?(?P<lette
 def make_placeholder(
     name: str, *, example: str | None = None, value: str | None = None, issuer: str | None = None
 ) -> str:
-    """A text for this variable that no other one contains.
+    """Return a placeholder for this variable that no other placeholder contains.
 
     Args:
-        example: what a value looks like, as the project's file shows it.
+        example: what a value looks like, as the manifest shows it.
         value: the real one, if it is known.
-        issuer: who issues it, as the project's file names the type.
+        issuer: who issues it, as the manifest names the type.
     """
     shown = (value or example or "").strip()
     if made := imitate_structure(shown):
@@ -55,7 +55,7 @@ def make_placeholder(
 
 
 def _imitate_token(pattern: str, sample: str) -> str:
-    """A text that an issuer's pattern matches, with the same mark as the sample: ``xoxb-``, not ``xoxp-``."""
+    """Return a text that matches an issuer's pattern and has the sample's prefix: ``xoxb-``, not ``xoxp-``."""
     found = ""
     for _ in range(_MAX_TRIES):
         text, mark = _generate_match(pattern)
@@ -73,7 +73,7 @@ def _pad_to_length(text: str, sample: str) -> str:
 
 
 def _generate_match(pattern: str) -> tuple[str, int]:
-    """A random text that a pattern matches, and the length of the mark at its beginning."""
+    """Return a random text that matches a pattern, and the length of its fixed prefix."""
     flat = f"(?:{pattern})"
     while found := _GROUP.search(flat):
         inner = "".join(choice(_ALTERNATION.split(found["inner"])) for _ in range(_count_repetitions(found)))

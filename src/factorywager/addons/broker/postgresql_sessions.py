@@ -73,7 +73,7 @@ class PostgreSqlProxy:
         self._cancelable: dict[bytes, DatabaseTarget] = {}  # by the key with which a client cancels its query
 
     async def serve(self, stream: Stream, values: CredentialInjector) -> None:
-        """Serve a client to its end.
+        """Serve a client until it disconnects.
 
         Raises:
             ConnectionResetError: it has gone.
@@ -151,7 +151,7 @@ class PostgreSqlProxy:
         return await self._connect(database, policy._replace(mode=TlsMode.DISABLE))  # as libpq does
 
     async def _cancel(self, start: bytes) -> None:
-        """Lead a client's wish to end its query to the server that has the query."""
+        """Forward a client's cancel request to the server that runs its query."""
         database = self._cancelable.get(start.removeprefix(messages.CANCEL))
         if database is None:
             return
@@ -176,7 +176,7 @@ async def _start_tls(server: Stream, database: DatabaseTarget, policy: TlsPolicy
 async def _log_in(
     client: Stream, server: _Peer, database: DatabaseTarget, start: bytes, policy: TlsPolicy
 ) -> bytes | None:
-    """Log in, and pass on what the server says until the session is ready.
+    """Log in, and forward the server's messages until the session is ready.
 
     Returns:
         The session's key, which some poolers leave out; ``None`` if the server refuses the login.

@@ -77,7 +77,7 @@ class BrokerProcess:
         self._lines = self._companion.socket.makefile(encoding="ascii")
 
     def hand_over(self, document: Mapping[str, Any]) -> BrokerConnectionInfo:
-        """Give it the credentials, or others later.
+        """Send the broker its credentials, or updated ones.
 
         Raises:
             FactoryWagerError: it cannot work.
@@ -96,13 +96,13 @@ class BrokerProcess:
         return BrokerConnectionInfo(**answer)
 
     def detach(self) -> None:
-        """Let it last as long as the command that this process becomes or starts, and what that leaves behind."""
+        """Keep the broker running as long as the command and its descendants."""
         os.set_inheritable(self._held, True)
         if self._previous_mark is None:
             self._previous_mark = set_mark(self._mark)
 
     def close(self) -> None:
-        """End it, unless a command holds it."""
+        """Stop the broker, unless a command still uses it."""
         if self._previous_mark is not None:
             set_mark(self._previous_mark)
         os.close(self._held)

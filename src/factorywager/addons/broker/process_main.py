@@ -24,7 +24,7 @@ assert sys.platform != "win32"  # there, `thread.py` runs the broker
 
 
 def main(places: Mapping[str, int] | None = None) -> None:
-    """Go on in a fork, so that the command of `run` has no child that it does not know.
+    """Continue in a forked process, so that the command of `run` has no unexpected child.
 
     Args:
         places: see `BrokerSession`.

@@ -32,7 +32,7 @@ class ProjectCredentials(HostPolicy):
     Rules count if the project is allowed as it is now.  Until its user allows a change, the earlier state decides:
     which requests may carry a value, and which entry has it.
 
-    With ``public_only`` in the handed document, every public server passes.  Any other one must be in the project's
+    With ``public_only`` in the handover, every public server passes.  Any other one must be in the project's
     ``hosts`` or in the document's ``extra_hosts``, which has the same form.
 
     Args:
@@ -52,7 +52,7 @@ class ProjectCredentials(HostPolicy):
         self._manifest = Manifest({})
 
     def receive(self, handed: Mapping[str, Any]) -> None:
-        """Take what `run` hands over: at first all, later other values, such as those of a new lease."""
+        """Accept the handover from `run`: everything at first, and later updates such as a new lease's values."""
         with self._lock:
             if not self._handover:
                 self._handover = handed
@@ -124,7 +124,7 @@ class ProjectCredentials(HostPolicy):
         return is_allowed(self.list_hosts(), [rule for each in self._cached for rule in each.requests], host, port)
 
     def flush_records(self) -> None:
-        """Write the records that wait."""
+        """Write the pending records."""
         if "_reader" in self.__dict__:
             self._reader.flush_records()
 

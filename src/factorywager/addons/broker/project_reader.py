@@ -24,7 +24,7 @@ from ...stores.registry import PROVIDERS
 from .usage_log import RuleUsageLog
 from .use_records import UseRecorder
 
-_MIN_WRITE_INTERVAL: Final = 1.0  # seconds; one use takes as long to write down as its whole request
+_MIN_WRITE_INTERVAL: Final = 1.0  # seconds; one use takes as long to record as its whole request
 _MISSING: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
 
@@ -61,7 +61,7 @@ class ProjectReader:
         return self._project.manifest
 
     def reload(self) -> bool:
-        """Take the project as it is now, if its user has allowed that; returns whether it is another state."""
+        """Reload the project if the user has allowed its current state. Returns whether it changed."""
         project = load_project(self._directory, self._profiles, os.environ, __version__)
         if project.digest == self._project.digest or not Trust().is_allowed(project):
             return False
@@ -117,7 +117,7 @@ class ProjectReader:
             self._write()
 
     def flush_records(self) -> None:
-        """Write down the uses that wait for it."""
+        """Write the pending usage records."""
         self._write()
         self.records.flush()
 

@@ -106,7 +106,7 @@ class Broker:
         self._tunnels: dict[asyncio.Task[Any], _Tunnel] = {}
 
     async def serve(self, listener: socket.socket, network: NetworkSockets | None = None) -> None:
-        """Serve the clients of a socket until this is cancelled; then end their connections, and keep all records.
+        """Serve a socket's clients until canceled, then close their connections and write all records.
 
         Args:
             network: the sockets of a sandbox, whose direct connections are served too.
@@ -139,7 +139,7 @@ class Broker:
         return CredentialInjector(self._credentials)
 
     def _find_database_proxy(self, begun: bytes) -> PostgreSqlProxy | RedisProxy | None:
-        """What speaks a client's protocol, if that is not HTTP, which begins with a letter.  Few programs need them."""
+        """Return the proxy for a client that does not speak HTTP, which starts with a letter. Rarely needed."""
         if begun.startswith(b"\0"):  # the length of the first message
             return self._postgresql
         return self._redis if begun.startswith((b"*", b"\x16")) else None  # a command, or TLS
@@ -258,7 +258,7 @@ class Broker:
         raise BlockedHostRejection(await asyncio.to_thread(self._policy.record_blocked, host, port))
 
     async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
-        """Lead a client to a server, or answer in the server's place."""
+        """Connect a client to a server, or respond instead of the server."""
         host, port = _parse_address(_SERVER.fullmatch(request.target))
         stream = client.stream
         if host == BROKER_HOST:
@@ -282,7 +282,7 @@ class Broker:
         return await self._tunnel(stream, host, port, server)
 
     async def _tunnel(self, stream: Stream, host: str, port: int, server: Stream) -> None:
-        """Pass everything on unread."""
+        """Relay all data without inspecting it."""
         task = asyncio.current_task()
         assert task is not None
         self._tunnels[task] = _Tunnel(host, port, stream, server)
@@ -292,7 +292,7 @@ class Broker:
             del self._tunnels[task]
 
     async def _intercept(self, stream: Stream, host: str, port: int, values: CredentialInjector) -> None:
-        """Begin TLS in the place of a server that a rule names, and forward the requests."""
+        """Terminate TLS for a server that has a rule, and forward the requests."""
         try:
             await stream.start_tls(self._authority.context(host))
         except ssl.SSLError as error:
@@ -323,7 +323,7 @@ class Broker:
         await forwarding.serve(answer)
 
     async def _close_idle_tunnels(self, login: BrokerCredential) -> None:
-        """Have a tool that waits for its login make a new connection, in which the broker can see its requests.
+        """Make a tool that is waiting for credentials reconnect, so that the broker can see its requests.
 
         Most have one by then, because they ask for the login when a request without one was refused.  A tunnel stays if
         its client waits for an answer, or gets one now.  The first request of a connection is an exception: what the
@@ -349,7 +349,7 @@ class Broker:
 
 
 async def accept_tunnel(client: HttpPeer) -> None:
-    """Answer that the connection leads to the server from here on."""
+    """Tell the client that the tunnel to the server is established."""
     client.http.next_event()  # the end of the request
     await client.send(h11.Response(status_code=200, headers=[], reason=b"Connection established"))
     client.stream.unread(client.http.trailing_data[0])
@@ -364,7 +364,7 @@ def _parse_address(found: re.Match[str] | None, default_port: int = HTTPS) -> tu
 
 
 def parse_proxy_request(request: ClientRequest, default_port: int) -> ClientRequest:
-    """The request to a server, from one that a proxy gets.
+    """Convert a proxy request into the request for the server.
 
     Raises:
         Refusal: it is for no HTTP or HTTPS URL.

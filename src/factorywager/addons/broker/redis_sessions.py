@@ -36,7 +36,7 @@ class RedisProxy:
         self._environment = environment
 
     async def serve(self, stream: Stream, values: CredentialInjector) -> None:
-        """Serve a client to its end.
+        """Serve a client until it disconnects.
 
         Raises:
             ConnectionResetError: it has gone, or sends no command.

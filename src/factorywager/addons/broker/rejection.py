@@ -67,7 +67,7 @@ class Rejection(Exception):  # noqa: N818 - no fault of this program
 def no_rule_error(
     credential: BrokerCredential, method: str, host: str, port: int, path: str, parameter: str
 ) -> Rejection:
-    """The refusal of a request that no rule allows; it names the rule that is missing, if there can be one."""
+    """The rejection of a request that no rule allows; it names the rule that is missing, if there can be one."""
     request = describe_as_rule(method, host, port, path, parameter)
     if credential.is_login:
         return Rejection(

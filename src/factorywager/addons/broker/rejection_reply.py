@@ -45,7 +45,7 @@ async def send_rejection(
     routes: Connector,
     values: CredentialInjector,
 ) -> None:
-    """Answer in the server's place.  Nothing that the client sends is passed on."""
+    """Respond instead of the server. Nothing that the client sends is forwarded."""
     greeting = await peek_greeting(stream, port)
     if greeting.startswith(TLS_HANDSHAKE):
         await stream.start_tls(authority.context(host))
@@ -66,7 +66,7 @@ async def send_rejection(
 
     async def answer(request: ClientRequest) -> bool:
         reason = refusal
-        # With a placeholder, what the client needs is a rule.  That refusal would repeat a redacted host.
+        # With a placeholder, what the client needs is a rule.  That rejection would repeat a redacted host.
         if stream.tls is not None and isinstance(refusal, BlockedHostRejection) and host in refusal.text:
             try:
                 await values.admit(request)

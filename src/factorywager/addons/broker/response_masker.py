@@ -17,7 +17,7 @@ _MIN_ID_BYTES: Final = 16  # bytes; a shorter user name or path segment is likel
 
 
 def build_replacements(credential: BrokerCredential) -> dict[bytes, bytes]:
-    """The forms in which a server repeats a value: as it is, in a URL, and in JSON; with the placeholder in each."""
+    """Map the forms in which a server may echo a value (raw, URL-encoded, JSON) to the placeholder."""
     found: dict[bytes, bytes] = {}
     for each in list_substitutions(credential.placeholder):
         value = each.read_value(credential) or b""
@@ -41,7 +41,7 @@ def _list_encodings(value: bytes, placeholder: bytes) -> dict[bytes, bytes]:
 
 
 def _escape_url(text: bytes, length: int) -> bytes:
-    """A text as a URL has it, with more characters escaped than need be if that makes it so long."""
+    """URL-encode a text, escaping extra characters if that reaches the required length."""
     at = len(text) - max(length - len(quote(text, safe="")), 0) // 2
     return quote(text[:at], safe="").encode() + b"".join(b"%%%02X" % each for each in text[at:])
 
@@ -72,11 +72,11 @@ class ResponseMasker:
         self.keeps_length = all(len(text) == len(other) for text, other in sent.items())
 
     def mask(self, text: bytes) -> bytes:
-        """All of a text that comes in one piece."""
+        """Mask a complete text."""
         return self._any.sub(lambda found: self._replacements[found[0]], text)
 
     def feed(self, data: bytes) -> bytes:
-        """What can be passed on after the next bytes of the answer's body."""
+        """Take the next bytes of the response body, and return those that are safe to forward."""
         data = self._held + data
         pieces: list[bytes] = []
         at = 0
@@ -100,7 +100,7 @@ class ResponseMasker:
         return rest
 
     def _find_partial_match(self, data: bytes, since: int) -> int:
-        """The first position from which the rest of the data is the beginning of a text, and not all of it."""
+        """Return the first position from which the rest of the data is a proper prefix of a masked text."""
         first = len(data)
         for text in self._texts:
             at = max(since, len(data) - len(text) + 1)
@@ -112,7 +112,7 @@ class ResponseMasker:
         return first
 
     def _count_safe_bytes(self) -> int:
-        """The number of held bytes that are passed on whatever follows."""
+        """Return how many buffered bytes can be forwarded, whatever follows."""
         held, certain, at = self._held, len(self._held), 0
         while at < certain:
             for text in self._texts:
@@ -154,5 +154,5 @@ class GrpcResponseMasker(ResponseMasker):
 
 
 def _count_common_prefix(one: bytes, other: bytes) -> int:
-    """The number of bytes with which both begin."""
+    """Return the length of the common prefix."""
     return next((at for at, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other)))

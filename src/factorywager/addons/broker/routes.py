@@ -58,7 +58,7 @@ class Connector:
         self._contexts: dict[str, ssl.SSLContext] = {}
 
     def prepare(self) -> None:
-        """Load the authorities now, so that the first request need not wait.  Each one tells it if they are faulty."""
+        """Preload the CAs so that the first request need not wait. If they are invalid, each request reports it."""
         with suppress(Rejection):
             self._context("http/1.1")
 
@@ -165,7 +165,7 @@ class Connector:
 
 
 async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> None:
-    """Have the proxy lead the connection to a server."""
+    """Ask the proxy for a tunnel to a server."""
     server = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
     headers = [("Host", server)]
     if proxy.login is not None:

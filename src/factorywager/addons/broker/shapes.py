@@ -77,7 +77,7 @@ def _imitate_part(text: str) -> str:
 
 
 def _imitate_jwt(value: str) -> str | None:
-    """A JWT with the real one's algorithm and Supabase role, made-up claims, and a random signature."""
+    """A JWT with the real one's algorithm and Supabase role, fake claims, and a random signature."""
     found = _JWT.fullmatch(value)
     if found is None:
         return None

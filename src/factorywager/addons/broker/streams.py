@@ -128,11 +128,11 @@ class Stream(asyncio.Protocol):
 
     @property
     def protocol(self) -> str | None:
-        """What both sides have agreed to speak, when TLS has begun."""
+        """The protocol negotiated in the TLS handshake."""
         return self._tls.selected_alpn_protocol() if self._tls is not None else None
 
     async def read(self) -> bytes:
-        """Some bytes; none when the peer has ended."""
+        """Read some bytes; empty at end of stream."""
         while self._tls is not None:
             if data := self._decrypt_available():
                 return data
@@ -142,11 +142,11 @@ class Stream(asyncio.Protocol):
         return await self._next()
 
     def unread(self, data: bytes) -> None:
-        """Have what was read too early read again; not after TLS has begun."""
+        """Push bytes back to be read again. Not allowed after TLS has started."""
         self._received[:0] = data
 
     async def write(self, data: bytes) -> None:
-        """Send it, and wait while the peer has more to read than `CHUNK_SIZE`.
+        """Send data, and wait while more than `CHUNK_SIZE` is buffered.
 
         Raises:
             ConnectionResetError: the connection has ended.
@@ -173,13 +173,13 @@ class Stream(asyncio.Protocol):
         return not self._received and not self._ended and (self._tls is None or self._decrypt_available() == b"")
 
     def set_eof_callback(self, call: Callable[[], None] | None) -> None:
-        """Have this called when the peer ends the connection, at once if it has; ``None`` takes that back."""
+        """Set a callback for when the peer closes the connection; called at once if it has. ``None`` clears it."""
         self._at_end = call
         if call is not None and self._ended:
             call()
 
     def end(self) -> None:
-        """Send no more; the peer may go on."""
+        """Close the sending side. The peer may keep sending."""
         if not self._lost and not self._transport.is_closing() and not self._has_finished:
             self._shut_down_tls()
             self._has_finished = True
@@ -187,13 +187,13 @@ class Stream(asyncio.Protocol):
                 self._transport.write_eof()
 
     def close(self) -> None:
-        """End both directions, after what was written has been sent."""
+        """Close both directions, after sending the buffered data."""
         if not self._lost and not self._transport.is_closing():
             self._shut_down_tls()
             self._transport.close()
 
     def abort(self) -> None:
-        """End without the words that end TLS: the peer knows that something is missing."""
+        """Close without a TLS close_notify, so that the peer knows the data is incomplete."""
         self._transport.close()
 
     def _shut_down_tls(self) -> None:
@@ -217,7 +217,7 @@ class Stream(asyncio.Protocol):
         return data
 
     def _decrypt_available(self) -> bytes | None:
-        """What is there; ``None`` after the end."""
+        """Return the available plaintext; ``None`` at end of stream."""
         assert self._tls is not None
         pieces: list[bytes] = []
         while True:
@@ -264,7 +264,7 @@ async def accept_clients(listener: socket.socket, accepted: Callable[[Stream], N
 
 
 async def tunnel(one: Stream, other: Stream) -> None:
-    """Pass everything on in both directions, until both have ended, or one has and nothing comes from the other."""
+    """Relay both directions until both have ended, or one has ended and the other is idle."""
     left = {asyncio.create_task(_relay(one, other)), asyncio.create_task(_relay(other, one))}
     try:
         _, left = await asyncio.wait(left, return_when=asyncio.FIRST_COMPLETED)

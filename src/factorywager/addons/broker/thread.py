@@ -48,7 +48,7 @@ class BrokerThread:
             self._opened = opened.pop_all()
 
     def hand_over(self, document: Mapping[str, Any]) -> BrokerConnectionInfo:
-        """Give it the credentials, or others later.
+        """Give the broker its credentials, or updated ones.
 
         Raises:
             FactoryWagerError: it cannot use them.

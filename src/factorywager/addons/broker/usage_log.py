@@ -67,7 +67,7 @@ class RuleUsageLog:
     def record(
         self, outcome: RequestOutcome, name: str, request: str, rules: Sequence[AllowedRequest] = (), *, times: int = 1
     ) -> None:
-        """Write down that a request was allowed or refused, so many times.
+        """Record that a request was allowed or refused, so many times.
 
         Any process may call this at any time, and any thread that may wait for a file.
 

@@ -64,7 +64,7 @@ class AuthPlugin(NamedTuple):
         return self._is_one(kept) and self.hashed(password, kept) == kept
 
     def make(self, password: str, present: str) -> str:
-        """The text that the server is to keep of a new password, at the cost of the present one."""
+        """Return the server's stored form of a new password, with the same cost as the current one."""
         form = present if self._is_one(present) else self.form
         begin, end = self.salt
         salt = b64encode(os.urandom((end - begin) * 3 // 4)).decode()
@@ -198,13 +198,13 @@ def _sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:
 
 
 def _encode_crypt64(raw: bytes) -> str:
-    """Six bits a letter, the last ones first."""
+    """Encode six bits per character, least significant first."""
     number = int.from_bytes(raw)
     return "".join(_LETTERS[number >> 6 * place & 63] for place in range(len(raw) + 1))
 
 
 def _repeat_to_length(raw: bytes, size: int) -> bytes:
-    """Bytes again and again, up to a length."""
+    """Repeat bytes up to a length."""
     return (raw * (size // len(raw) + 1))[:size]
 
 

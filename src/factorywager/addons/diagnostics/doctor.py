@@ -101,7 +101,7 @@ def examine(
 
 
 def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
-    """The findings that are not in order, each once; first those that keep the chosen store from working."""
+    """Return each problem once, starting with those that keep the selected store from working."""
     made: dict[str, list[Diagnosis]] = {}
     seen = set()
     for title in sorted(found.sections, key=lambda title: title != ROUND_TRIP):
@@ -113,7 +113,7 @@ def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
 
 
 def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> Flow[list[Diagnosis]]:
-    """The copy that serves when the chosen store cannot be reached."""
+    """Check the offline copy that is used when the selected store is unreachable."""
     from datetime import UTC, datetime
 
     terms = operations.terms()
@@ -161,7 +161,7 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
 
 
 def _check_integrations() -> Flow[list[Diagnosis]]:
-    """The tools whose files name a program of ours, and whether they can start it."""
+    """Check that the tools configured to use our helpers can start them."""
     from ..integrations.setup.states import list_integration_states
 
     try:
@@ -266,7 +266,7 @@ def _has_desktop() -> bool:
 
 
 def _mark_unneeded(found: Diagnosis) -> Diagnosis:
-    """A problem of a store that a machine without a desktop does not have and does not need."""
+    """Mark a problem as OK: a headless machine neither has nor needs that store."""
     return found._replace(state="ok", detail=f"{found.detail} (not needed without a desktop session)")
 
 

@@ -24,7 +24,7 @@ class Tool(Protocol):
     def question(
         self, words: Sequence[str], data: bytes, environment: Mapping[str, str]
     ) -> CredentialRequest | ToolReply:
-        """The tool's question, or at once the answer, if that needs no store.
+        """Parse the tool's request, or return the reply directly if it needs no store.
 
         Args:
             words: the arguments.
@@ -35,14 +35,14 @@ class Tool(Protocol):
         """
 
     def answer(self, question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-        """The store's answer in the tool's form; ``None``: the store was asked, and there is no such entry.
+        """Format the store's answer for the tool. ``None`` means that the store has no such entry.
 
         Raises:
             CorruptError: the protocol cannot carry the value.
         """
 
     def failed(self, error: FactoryWagerError) -> ToolReply:
-        """The tool's form of the answer that the store could not be asked."""
+        """Format the reply that tells the tool that the store could not be queried."""
 
 
 class GreetingTool(Tool, Protocol):
@@ -102,7 +102,7 @@ class Integrable(Protocol):
         """
 
     def calls(self, login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-        """Ways for the tool itself to get a login, the best first.
+        """Return the commands that make the tool itself fetch its credentials, best first.
 
         That is its own program, if it prints logins and needs no network for that; then the program that its files
         start, read there as the tool reads it, with the tool's question.

@@ -50,7 +50,7 @@ def should_answer(question: CredentialRequest, program: str) -> bool:
 
 
 def reject_changes() -> None:
-    """Refuse to store or remove a login, which could be a placeholder.
+    """Reject storing or removing credentials, which could be a placeholder.
 
     Raises:
         AccessDeniedError: always.

@@ -208,7 +208,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         return f"session for AWS role {self._name}" if self._role else "session for your AWS access key"
 
     def _get_access(self, terms: Terms) -> Flow[AwsAccess]:
-        """The login that asks for the session."""
+        """Return the credentials that request the session."""
         found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
         self._is_stored = found is not None
         if found is None:

@@ -12,7 +12,7 @@ revoke   and ``values``, if it had    0: they have ended, or there never were an
          come so far
 =======  ===========================  ==================================================================================
 
-NAME is unique to each lease, and is written down before the program starts.  A program that names its credentials after
+NAME is unique to each lease, and is recorded before the program starts.  A program that names its credentials after
 it can find them again, even if it was killed before it could print anything.
 """
 

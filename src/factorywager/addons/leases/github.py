@@ -205,7 +205,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
 
         return (yield from send_with_retries(send, terms.deadline, self._translate_error, self._quiet))[0]
 
-    # --- refusals -------------------------------------------------------------------------------
+    # --- rejections -------------------------------------------------------------------------------
 
     def _translate_error(self, answer: GitHubAnswer) -> StoreError:  # noqa: PLR0911 - a table
         if answer.failure is not None:
@@ -251,7 +251,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         )
 
     def _permission_error(self, answer: GitHubAnswer, has: Mapping[str, str]) -> StoreError:
-        """The error for more than the installation has."""
+        """Return the error for requesting more permissions than the installation has."""
         app, account = self._config["app"], self._config["account"]
         if "repositor" in answer.message:
             return AccessDeniedError(

@@ -43,7 +43,7 @@ class _Identity:
         self._login.forget()
 
     def where(self) -> None:
-        """No project is asked."""
+        """Skip the project lookup."""
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
         url = parse_base_url(

@@ -2,7 +2,7 @@
 
 A token that is bound to an object ends with it: the API server looks the object up whenever the token is used
 (``pkg/serviceaccount/claims.go`` of Kubernetes).  So each lease has an empty Secret object of its own, whose name is
-written down before it is created, and deleting that revokes the token.  A user who may not create Secrets gets a token
+recorded before it is created, and deleting that revokes the token.  A user who may not create Secrets gets a token
 that nobody can revoke.
 """
 

@@ -46,12 +46,12 @@ class LeaseIssuer(Protocol):
         """Obtain the credentials.
 
         Raises:
-            StoreError: the lender refuses, or fails.  Something may have been obtained.
+            StoreError: the issuer refuses, or fails.  Something may have been obtained.
         """
         ...
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
-        """Renew everything; returns the seconds that it lasts from now on, or ``None`` if this lender renews nothing.
+        """Renew everything; returns the seconds that it lasts from now on, or ``None`` if this issuer renews nothing.
 
         Raises:
             StoreError: it could not be renewed, now or at all.
@@ -59,7 +59,7 @@ class LeaseIssuer(Protocol):
         ...
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
-        """End everything that was obtained with the key; what has ended already is no failure.
+        """Revoke everything obtained with the key. Credentials that have already ended are not an error.
 
         Raises:
             UnrevokedError: its issuer revokes nothing, and it is valid for a while.

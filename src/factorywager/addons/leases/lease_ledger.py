@@ -46,7 +46,7 @@ class LeaseLedger:
         self._holder: tuple[str, FileLock] | None = None
 
     def close(self) -> None:
-        """Leases that are still open count as left over from now on."""
+        """Close the records. Leases that are still open count as orphaned from now on."""
         if self._records is not None:
             self._records.close()
             self._records = None
@@ -80,7 +80,7 @@ class LeaseLedger:
     # --- changing -----------------------------------------------------------------------------------
 
     def add(self, lease: LeaseRecord, key: Secret) -> Flow[LeaseJournal]:
-        """Write down a lease that this process is about to obtain."""
+        """Record a lease that this process is about to obtain."""
         ledger = yield from (yield from self._open_reader()).open_writer()
         try:
             if self._holder is None:
@@ -126,7 +126,7 @@ class LeaseLedger:
         yield from self.forget(journal)
 
     def revoke_orphaned(self, terms: Terms) -> Flow[list[tuple[LeaseJournal, StoreError | None]]]:
-        """Revoke the leases that are left over; returns each with its failure, if it has one."""
+        """Revoke the orphaned leases. Returns each with its error, if any."""
         found: list[tuple[LeaseJournal, StoreError | None]] = []
         for journal in (yield from self.list_orphaned()):
             try:

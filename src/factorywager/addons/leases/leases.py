@@ -40,7 +40,7 @@ class _ActiveLease:
         self.due: float | None = None
 
     def set_lifetime(self, seconds: float | None) -> None:
-        """Set its end, and have it renewed after half of that time, which leaves time for a second try."""
+        """Set the expiry, and schedule renewal at half the lifetime, which leaves time for a retry."""
         now = _now()
         self.ends = None if seconds is None else now + seconds
         self.due = None if seconds is None else now + seconds / 2
@@ -156,7 +156,7 @@ class LeaseManager:
         self._ledger.close()
 
     def retire(self, source: str) -> None:
-        """Have a lease obtained anew when it is needed next; `revoke_retired` revokes the one that was there."""
+        """Mark a lease to be replaced on next use. `revoke_retired` revokes the old one."""
         held = self._held.pop(source, None)
         if held is not None:
             self._retired.append((source, held))

@@ -1,7 +1,7 @@
 """Leases from an OpenBao server: users of a database, tokens of a role, anything that its engines issue for a while.
 
 Everything that is obtained with a token ends when the token does.  So each lease begins with a token of its own, which
-is written down before it is used: revoking it revokes everything, whatever was killed in between.  A token that is not
+is recorded before it is used: revoking it revokes everything, whatever was killed in between.  A token that is not
 renewed expires by itself, even if this machine never comes back.
 """
 

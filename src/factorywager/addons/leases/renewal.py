@@ -24,7 +24,7 @@ class LeaseRenewal:
     """Renews leases on a background thread until `end` revokes them.
 
     Args:
-        again: has the command get the values of new leases, by a new start if need be; ``None`` if it cannot.
+        again: gives the command the values of new leases, restarting it if necessary; ``None`` if that is impossible.
     """
 
     def __init__(self, leases: LeaseManager, again: Callable[[], object] | None = None) -> None:
@@ -45,7 +45,7 @@ class LeaseRenewal:
         self._thread = start_background_thread(self._renew, "leases")
 
     def end(self) -> None:
-        """Revoke them.  Safe to call twice."""
+        """Revoke the leases. Safe to call twice."""
         self._ended.set()
         if self._thread is not None:
             self._thread.join(_SHUTDOWN_TIMEOUT)
@@ -63,7 +63,7 @@ class LeaseRenewal:
                 run(self.leases.revoke_retired())
 
     def _replace(self, again: Callable[[], object]) -> None:
-        """Have the command get a new lease, as soon as there is one."""
+        """Give the command a new lease, retrying until one is available."""
         last_message = ""
         while True:
             try:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 FORMAT: Final = StoredFormat("the rotation lock", 1)
 
-# Each machine has its own copy of a team's file until git merges them, so nothing can be claimed there.
+# Each machine has its own copy of a team file until git merges them, so nothing can be claimed there.
 _SHARED_STORES: Final = frozenset(
     {"openbao", "aws", "ssm", "gcp", "azure", "onepassword", "k8s", "doppler", "infisical"}
 )
@@ -106,7 +106,7 @@ class RotationClaims:
 
     @property
     def _machine_id(self) -> str:
-        """The mark of this machine's ledger, whose key no other machine has."""
+        """This machine's ID, derived from its journal key, which no other machine has."""
         return self._ledger.fingerprints.of("claim", b"")
 
     def _build_claim(self) -> Secret:

@@ -19,7 +19,7 @@ class Facts(NamedTuple):
         at_once: making a new value ends the old one, and the target can be asked for the new one at any time.
         by_hand: a person makes them, and revokes them.
         answers: it can be asked whether it accepts a value.
-        patience: seconds until all its parts agree: until then a refusal means nothing.
+        patience: seconds until all its parts agree: until then a rejection means nothing.
         settling: seconds between installing a value and using it.
         lasts: seconds for which the old value stays valid unless the user chooses another time.
     """
@@ -48,7 +48,7 @@ class Driver(Protocol):
     def facts(self) -> Facts: ...
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
-        """A new value.
+        """Create a new value.
 
         Args:
             identity: of the rotation; it begins with the time of that, 20 digits of nanoseconds since 1970.  A target
@@ -61,7 +61,7 @@ class Driver(Protocol):
         ...
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
-        """Have the target accept ``new``.
+        """Make the target accept ``new``.
 
         Args:
             old: what it accepts so far; ``None`` if it refuses the stored value already.
@@ -80,7 +80,7 @@ class Driver(Protocol):
         ...
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        """Have the target refuse a value.
+        """Make the target reject a value.
 
         Args:
             valid: the value that it goes on to accept.
@@ -97,7 +97,7 @@ class Checking(Protocol):
     """
 
     def check(self, old: Secret) -> Flow[None]:
-        """Look for a reason not to begin.
+        """Check for problems before the rotation starts.
 
         Args:
             old: the entry's value; the target may refuse it.
@@ -113,7 +113,7 @@ class Means(NamedTuple):
 
     Attributes:
         ref: the entry.
-        options: the target's settings, from the user or the project's file.
+        options: the target's settings, from the user or the manifest.
         directory: where relative paths among these begin, and programs run.
         operations: the store, for credentials that the driver needs itself.
         environment: for programs that it starts.

@@ -57,7 +57,7 @@ class RotationRecord(NamedTuple):
         return Ref(self.service, self.names[0])
 
     def command(self, option: str) -> str:
-        """What goes on with this rotation, wherever it is typed: without the entry, it is for the services in use."""
+        """Return the `fw rotate` command with this option. It includes the entry, so it works in any directory."""
         return f"fw rotate {option} {format_ref_arguments(self.ref)}"
 
     @property

@@ -90,8 +90,9 @@ class Rotations:
         return (yield from (yield from self._open_reader()).journals())
 
     def check_writable(self, task: RotationTask) -> Flow[bool]:
-        """Refuse what `rotate` would refuse, as far as that can be known; returns whether the target accepts the old
-        value."""
+        """Raise the errors that `rotate` would raise, as far as that can be known; returns whether the target accepts
+        the old value.
+        """
         _check_no_open_rotation((yield from self.journals()), task)
         yield from (yield from self._open_reader()).check_writable()
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
@@ -122,7 +123,7 @@ class Rotations:
         return found
 
     def check_undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[None]:
-        """Refuse what `undo` would refuse, as far as that can be known."""
+        """Raise the errors that `undo` would raise, as far as that can be known."""
         machine = yield from self._machine(journal, waits=True, force=force)
         if machine.journal.stage is not Stage.UNDOING:
             yield from self._run_machine(machine, machine.check_rollback())
@@ -130,7 +131,7 @@ class Rotations:
     # --- changing -----------------------------------------------------------------------------------
 
     def rotate(self, task: RotationTask) -> Flow[Journal[RotationRecord]]:
-        """Put a new value in the place of the old one, at the target and in the store.
+        """Replace the old value with a new one, at the target and in the store.
 
         Returns:
             The rotation as far as it went: it may have to wait until the old value may end.
@@ -170,7 +171,7 @@ class Rotations:
     def resume(
         self, journal: Journal[RotationRecord], *, waits: bool = True, force: bool = False
     ) -> Flow[Journal[RotationRecord]]:
-        """Go on with a rotation, or with undoing it, from wherever it is.
+        """Resume a rotation, or its undo, from its current state.
 
         Args:
             waits: whether the old value stays valid for as long as the rotation requires.
@@ -243,7 +244,7 @@ class Rotations:
         return RotationMachine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
 
     def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
-        """Run a machine; an error names its entry, and the commands that help."""
+        """Run the state machine, and add the entry and helpful commands to any error."""
         try:
             yield from flow
         except StoreError as error:
@@ -339,7 +340,7 @@ def _find_hosts(text: str) -> set[str]:
 def record_revoked_values(
     operations: Operations, ledger: JournalWriter[RotationRecord], machine: RotationMachine, now: int
 ) -> Flow[None]:
-    """Write down the values that a finished rotation has ended, for which `scan` then no longer searches.
+    """Record the values that a finished rotation has revoked, so that `scan` stops searching for them.
 
     A rotation that was undone makes them valid again.
 

@@ -161,7 +161,7 @@ def _explain_needs_attention(
 
 
 def find_due_on_leak(resolver: Resolver) -> set[Ref]:
-    """The entries that a project's file wants replaced as soon as they leak (``on_leak = "due"``)."""
+    """The entries that a manifest wants replaced as soon as they leak (``on_leak = "due"``)."""
     found: set[Ref] = set()
     for declaration in resolver.manifest.declarations.values():
         keeper = resolver.destination(declaration) if declaration.on_leak == "due" else None

@@ -68,7 +68,7 @@ class RotationMachine:
     # --- the two ways ---------------------------------------------------------------------------
 
     def run_forward(self) -> Flow[None]:
-        """Go on to the end, or until there is something to wait for.
+        """Advance until the rotation is done or has to wait.
 
         Raises:
             ConflictError: the target refused the new value, and all is as it was; or an entry holds a third value; or
@@ -104,7 +104,7 @@ class RotationMachine:
         yield from self._claims.release()
 
     def roll_back(self) -> Flow[None]:
-        """Take everything back: the target accepts the old value again, and the entries have it.
+        """Undo everything: the target accepts the old value again, and the entries have it.
 
         If a later value has taken the place of both, that one stays, and the rotation ends.
 
@@ -142,7 +142,7 @@ class RotationMachine:
         yield from self._drop()
 
     def check_rollback(self) -> Flow[None]:
-        """Refuse what `roll_back` would refuse; nothing is changed.
+        """Raise the errors that `roll_back` would raise; nothing is changed.
 
         Raises:
             ConflictError: the old value cannot or must not become valid again; or an entry holds a third value.
@@ -200,7 +200,7 @@ class RotationMachine:
         return new
 
     def _install(self, new: Secret, old: Secret, *, again: bool) -> Flow[None]:
-        """Have the target accept the new value, perhaps ``again`` after an earlier process has begun that."""
+        """Make the target accept the new value, possibly as a retry of an earlier process's attempt."""
         if again:
             yield from self._check_unchanged(new)
         try:
@@ -211,7 +211,7 @@ class RotationMachine:
             raise
 
     def _put(self, value: Secret, other: Secret) -> Flow[None]:
-        """Have the target accept a value in the place of the other one.
+        """Make the target accept one value instead of the other.
 
         Raises:
             ConflictError: it refuses, or others have changed the value that it accepts.
@@ -244,7 +244,7 @@ class RotationMachine:
             ) from None
 
     def _reinstall_if_forgotten(self, new: Secret, old: Secret) -> Flow[None]:
-        """Have a target that has forgotten the new value accept it again: it was restored, or a late replica leads.
+        """Reinstall the new value if the target lost it, through a restore or failover to a lagging replica.
 
         Raises:
             ConflictError: it cannot accept it again, and all is as it was; or an entry holds a third value.
@@ -256,10 +256,9 @@ class RotationMachine:
         yield from self._check_accepted(new)
 
     def _check_accepted(self, new: Secret) -> Flow[None]:
-        """
-        Raises:
-            ConflictError: the target does not accept the new value, and everything was taken back; or that is not
-                possible, and the entries have it.
+        """Raises:
+        ConflictError: the target does not accept the new value, and everything was rolled back; or that is not
+            possible, and the entries have it.
         """
         if (yield from self._accepts(new, wanted=True)):
             return

@@ -128,7 +128,7 @@ class Sandbox:
         self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handed)))
 
     def wrap_program(self, program: Program, files: Sequence[str]) -> Program:
-        """What starts a command in its view and network.
+        """Return the launcher that starts a command with the sandbox's file system and network.
 
         Args:
             files: the paths of its other files, each in a folder that has no others.  The first is the

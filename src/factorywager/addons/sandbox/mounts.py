@@ -91,7 +91,7 @@ class Mounts:
         return above is not None and self._mounts[above][0] == "--bind"
 
     def cover(self, path: str, mount: Sequence[str]) -> None:
-        """Put something over a path that the command sees.
+        """Mount something over a path that the command sees.
 
         The directories above it become mounts, too: the command could move another one away and put its own there.
         """
@@ -133,7 +133,7 @@ def list_private_directories() -> list[str]:
 
 
 def ensure_directory(path: str) -> bool:
-    """Have a directory there, so that the command cannot make it; returns whether there is one."""
+    """Create a directory so that the command cannot create it. Returns whether it exists."""
     with suppress(OSError):  # what its user cannot make, the command cannot either
         os.makedirs(path, 0o700, exist_ok=True)
     return os.path.isdir(path)

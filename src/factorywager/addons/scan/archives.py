@@ -77,19 +77,19 @@ class ArchiveSearch:
             raw.seek(0)
             visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
             yield from visit.unpack(kind, target._replace(place="archive"), cast("IO[bytes]", raw), 1)
-        # a value that is both in the packed bytes and in a member is reported once, in the member
+        # a value that is both in the compressed bytes and in a member is reported once, in the member
         members = {*(finding.fingerprint for finding in found[last:]), *accepted[last_accepted:]}
         found[first:last] = [finding for finding in found[first:last] if finding.fingerprint not in members]
 
     def search_embedded(self, target: ScanTarget, descriptor: int) -> Steps[None]:
-        """Search the packed data within an open file of text."""
+        """Search the compressed data within an open file of text."""
         with open(descriptor, "rb", buffering=0, closefd=False) as raw:
             raw.seek(0)
             visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
             yield from visit.unpack(TEXT, target._replace(place="archive"), cast("IO[bytes]", raw), 1)
 
     def search_buffered(self, target: ScanTarget) -> Steps[None]:
-        """Search the packed data within the text that was searched last and cannot be read again."""
+        """Search the compressed data within the text that was searched last and cannot be read again."""
         window = self._scanner.window
         text = None if window.base else window.buffer[: window.filled]
         yield from _ArchiveWalk(self._scanner, self._findings, self._bounds).within(
@@ -110,7 +110,7 @@ class _ArchiveWalk:
 
     Attributes:
         skip: notes a path and why it is not searched.
-        is_doubtful: whether the data may only begin like packed data: examples and random digits do.
+        is_doubtful: whether the data may only begin like compressed data: examples and random digits do.
     """
 
     def __init__(self, scanner: Scanner, findings: Findings, bounds: UnpackLimits) -> None:
@@ -187,7 +187,7 @@ class _ArchiveWalk:
             raise bounded.error
 
     def within(self, target: ScanTarget, depth: int, text: bytearray | None) -> Steps[None]:
-        """Search the data within a text; ``None`` if it is too large to be held."""
+        """Search the data embedded in a text; ``None`` if the text is too large to buffer."""
         if text is None:
             self.skip(target.path, "encoded data in a large text that cannot be read twice")
         else:
@@ -199,7 +199,7 @@ class _ArchiveWalk:
             self.counts(len(data))
 
     def counts(self, size: int) -> None:
-        """Add bytes that came out of the file; raise at the bound."""
+        """Count bytes extracted from the file, and raise at the limit."""
         self._size += size
         if self._size > self._bounds.size:
             raise LimitReached(f"more than {self._bounds.size:,} bytes unpacked")
@@ -229,7 +229,7 @@ def _unpack_zip(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: 
 
 
 def _check_directory(raw: IO[bytes]) -> None:
-    """Refuse a central directory that would take much memory (APPNOTE.TXT, 4.3.14 and 4.3.16)."""
+    """Reject a central directory that would take much memory (APPNOTE.TXT, 4.3.14 and 4.3.16)."""
     size = raw.seek(0, io.SEEK_END)
     raw.seek(max(0, size - (1 << 16) - 200))
     tail = raw.read((1 << 16) + 200)
@@ -301,7 +301,7 @@ def _unpack_git_pack(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], de
 
 
 def _embedded_streams(streams: Callable[[IO[bytes]], Iterator[tuple[str, io.RawIOBase | io.BytesIO]]]) -> _Unpacker:
-    """An unpacker for packed data among other data."""
+    """An unpacker for compressed data among other data."""
 
     def unpack(visit: _ArchiveWalk, target: ScanTarget, raw: IO[bytes], depth: int) -> Steps[None]:
         for name, stream in streams(raw):

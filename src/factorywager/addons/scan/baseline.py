@@ -126,7 +126,7 @@ def write(path: str, report: ScanReport) -> Flow[None]:
 
 
 def check_write(path: str) -> Flow[None]:
-    """Refuse what `write` would refuse, before anything is searched.
+    """Raise the errors that `write` would raise, before anything is searched.
 
     .. versionadded:: 1.4
     """

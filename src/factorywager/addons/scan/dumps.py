@@ -14,7 +14,7 @@ from .unpacking import LookaheadReader
 _PIECE: Final = re.compile(rb"\0(..[\0-\x7f]\0)(?=x[\x01\x5e\x9c\xda]|\x28\xb5\x2f\xfd|\x04\x22\x4d\x18)", re.DOTALL)
 _WIDTH: Final = 5  # bytes of a sign and a size
 
-# A packed string (rdb.c): its mark, and its sizes, packed and not, of one, two or five bytes.
+# A compressed string (rdb.c): its mark, and its sizes, compressed and not, of one, two or five bytes.
 _MARK: Final = b"\xc3"
 _SIZE: Final = rb"([\x00-\x3f]|[\x40-\x7f].|\x80.{4})"
 _STRING: Final = re.compile(_MARK + _SIZE + _SIZE, re.DOTALL)
@@ -45,7 +45,7 @@ class PgDumpChunks(io.RawIOBase):
 
 
 def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]]:
-    """The packed data in what `pg_dump --format=custom` writes."""
+    """The compressed data in what `pg_dump --format=custom` writes."""
     ahead = LookaheadReader(raw)
     number = 0
     while True:
@@ -61,7 +61,7 @@ def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]
 
 
 def iter_redis_strings(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
-    """The packed strings in a dump of Redis.
+    """The compressed strings in a dump of Redis.
 
     Raises:
         ValueError: too much only begins like one.
@@ -102,7 +102,7 @@ def _size(written: bytes) -> int:
 
 
 def decompress_lzf(data: memoryview, size: int) -> bytearray:
-    """What LZF has packed (lzf_d.c); only a part of it, or more, if this is something else."""
+    """Decompress LZF (lzf_d.c). For other data, the result may be too short or too long."""
     out = bytearray()
     at = 0
     with suppress(IndexError):

@@ -74,7 +74,7 @@ class EncodedTextStream(ChunkedDecoder):
         self._text += text if end is None else text[: end.start()]
 
     def _decoded(self) -> bytes:
-        """The data of what can be decoded by now."""
+        """Decode as much of the buffered text as possible."""
         if self._in_digits:
             size = len(self._text) // 2 * 2
             text, self._text = self._text[:size], self._text[size:]
@@ -141,7 +141,7 @@ def _hunks(ahead: LookaheadReader) -> Iterator[tuple[str, PatchHunk]]:
 
 
 def iter_embedded_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
-    """The data within a text."""
+    """Yield the data streams embedded in a text."""
     ahead = LookaheadReader(raw)
     number = 0
     while True:

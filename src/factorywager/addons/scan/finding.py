@@ -77,7 +77,7 @@ class Finding(NamedTuple):
         commits: in git, the commits that brought the value in, the oldest first; empty if nothing refers to it.
         more: occurrences in the same place that were not listed.
         revoke: one sentence on revoking a credential of this kind; ``None`` if the kind is not known.
-        is_replaced: whether it is an earlier value, and the entries have a different one by now.
+        is_replaced: whether it is a previous version, and the entries have a different one by now.
         is_revoked, members, sources: see `StoredValue`.
         exposure: an `Exposure`; ``None`` if this machine does not show who can read the copy.
     """
@@ -212,15 +212,15 @@ class Findings:
         self.skipped.append(SkippedPath(path, why, is_gap))
 
     def limit(self, by: str) -> None:
-        """Note that something may leave paths out."""
+        """Register a rules file or option that may exclude paths."""
         self._excluded.setdefault(by, [0, 0])
 
     def record_excluded(self, by: str, is_directory: bool) -> None:
-        """Note that a path is left out by choice."""
+        """Record that a path was excluded on purpose."""
         self._excluded.setdefault(by, [0, 0])[is_directory] += 1
 
     def excluded(self) -> list[ExclusionCount]:
-        """Everything that was left out by choice, in the order in which it came up."""
+        """The deliberate exclusions, in order of first occurrence."""
         return [ExclusionCount(by, files, directories) for by, (files, directories) in self._excluded.items()]
 
     def fail(self, path: str, why: str) -> None:
@@ -234,7 +234,7 @@ class Findings:
         return {each.target.path for each in self.found} | skipped | unsearched | self._excluded.keys()
 
     def rename(self, shown: Callable[[str], str]) -> None:
-        """Show each path as this returns it."""
+        """Apply a function to each path that the report shows."""
         self.found = [each._replace(target=each.target._replace(path=shown(each.target.path))) for each in self.found]
         self.skipped = [each._replace(path=shown(each.path)) for each in self.skipped]
         self.unsearched = [each._replace(path=shown(each.path)) for each in self.unsearched]

@@ -61,7 +61,7 @@ class CatFileParser:
         self._before: GitObject | None = None  # the last object whose header was forgotten
 
     def read(self, window: Window) -> None:
-        """Take in what the window holds now.
+        """Parse the window's current contents.
 
         Raises:
             CorruptError: git printed something else.
@@ -90,7 +90,7 @@ class CatFileParser:
         return max(0, self._counted - base - len(text) + 1)
 
     def forget(self, window: Window, size: int) -> GitObject | None:
-        """Take note that the window is about to drop its first ``size`` bytes.
+        """Note that the window is about to drop its first ``size`` bytes.
 
         Returns:
             the object whose content goes on after them.

@@ -73,15 +73,15 @@ class Locator(Protocol):
     is_one: bool
 
     def advance(self, window: Window) -> None:
-        """Take in what the window holds now; called once for each filling."""
+        """Process the window's current contents. Called after each refill."""
         ...
 
     def locate(self, window: Window, hit: Hit) -> HitLocation | None:
-        """The location of a hit in the window; ``None`` if it is none after all."""
+        """Return the location of a hit in the window; ``None`` for a false hit."""
         ...
 
     def forget(self, window: Window, size: int) -> None:
-        """Take note that the window is about to drop its first ``size`` bytes."""
+        """Note that the window is about to drop its first ``size`` bytes."""
         ...
 
 

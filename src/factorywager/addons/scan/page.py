@@ -69,7 +69,7 @@ def project(proof: Mapping[str, Any]) -> str:
 
 
 def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
-    """The page."""
+    """Return the lines of the report page."""
     yield _line("title", f"{verdict(proof)} - ", ForeignText(project(proof)), f", {proof['made']}")
     yield from _scope_lines(proof)
     yield from _finding_lines(proof["scan"]["found"])
@@ -162,7 +162,7 @@ def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
 
 
 def _truncate(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
-    """The first ones, and how many more there are."""
+    """Return the first items, and a count of the rest."""
     yield from found[:_MAX_LISTED]
     if len(found) > _MAX_LISTED:
         yield f"and {len(found) - _MAX_LISTED:,} more (see the JSON report)"

@@ -152,13 +152,13 @@ class _TextExtractor:
         self._objects: list[tuple[int, bytes]] = []  # that stand in streams, with their numbers
 
     def add_non_stream(self, data: bytes) -> None:
-        """Take in what stands between streams."""
+        """Process the data between streams."""
         if b" obj" in data or b"\0" not in data:
             self.between += data[: _MAX_TEXT_SIZE - len(self.between)]
             self.is_cut = self.is_cut or len(self.between) == _MAX_TEXT_SIZE
 
     def add_stream(self, name: str, data: bytes, before: bytes) -> bool:
-        """Take in a stream, if it is a page; otherwise it is searched as it is."""
+        """Collect a stream if it is a page. Any other is searched as it is."""
         self._size += len(data)
         if self._size > _MAX_TEXT_SIZE:
             self.is_cut = True
@@ -195,7 +195,7 @@ class _TextExtractor:
                 self.add_stream(f"text {number}", between[found.end() : end], before)
 
     def _fonts(self) -> Mapping[bytes, list[_CharacterMap]]:
-        """By the names that pages have for them."""
+        """Return the fonts' character maps, by the names that pages use for them."""
         between = bytes(self.between)
         tables = {_find_object_number(between, found.start()): int(found[1]) for found in _TABLE.finditer(between)}
         for number, written in self._objects:
@@ -228,7 +228,7 @@ def _parse_object_stream(data: bytes, firsts: list[bytes]) -> Iterator[tuple[int
 
 
 def _parse_character_map(table: bytes) -> _CharacterMap:
-    """Read a table of a font (9.10.3)."""
+    """Parse a font's character map (9.10.3)."""
     by_code: dict[int, str] = {}
     width = 1
     for part in table.split(b"beginbf")[1:]:

@@ -63,7 +63,7 @@ def build_unsealed_report(
 
 
 def check_sealing(operations: Operations) -> Flow[bool]:
-    """Refuse what sealing a report would refuse; returns whether the store has both keys by now.
+    """Raise the errors that sealing a report would raise; returns whether the store has both keys by now.
 
     .. versionadded:: 1.4
     """
@@ -72,7 +72,7 @@ def check_sealing(operations: Operations) -> Flow[bool]:
         found = yield from module.find(operations)
         if found is None:
             there = False
-            found = yield from module.obtain(operations)  # `operations` are those of a rehearsal
+            found = yield from module.obtain(operations)  # `operations` are those of a dry run
         found.wipe()
     return there
 

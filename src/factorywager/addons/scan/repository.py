@@ -76,7 +76,7 @@ class _Budget:
         self._size = 0
 
     def counted(self, read: ReadInto) -> ReadInto:
-        """Count the bytes that this reads; raise `LimitReached` beyond the limit."""
+        """Wrap a read function to count its bytes, and raise `LimitReached` beyond the limit."""
 
         def read_counted(into: memoryview) -> int | None:
             count = read(into)
@@ -182,7 +182,7 @@ class RepositorySearch:
     def _search_wanted(
         self, wanted: _ObjectSelection, paths: Mapping[str, str] | None, *, around_damage: bool = False
     ) -> Steps[ObjectLocator]:
-        """Search objects in one go; if they explode, only those that are small enough.
+        """Search objects in one pass. If they exceed the size limit, search only the small ones.
 
         Args:
             around_damage: whether to search the others, too, if git ends at an object; a hook fails there.
@@ -220,7 +220,7 @@ class RepositorySearch:
                 objects.archives.setdefault(target.blob, (TEXT, target))
 
     def _search_around_failures(self, names: list[str], paths: Mapping[str, str] | None) -> Steps[ObjectLocator]:
-        """Search objects but those that are too large and those at which git ends; both are reported."""
+        """Search all objects except those that are too large or make git fail. Both kinds are reported."""
         every = ObjectLocator(self.directory or ".", paths)
         sizes = yield from self._sizes(names)
         left = _max_unpacked_size(sum(size.on_disk for size in sizes))
@@ -284,7 +284,7 @@ class RepositorySearch:
         return sizes
 
     def _size_limit(self) -> int:
-        """The largest size of all objects in bytes; needed only for a repository that exceeds the least."""
+        """Return the limit on the total object size in bytes. Only needed above the minimum limit."""
         place = self.directory or os.environ.get("GIT_DIR") or ".git"
         return _max_unpacked_size(_size_below(f"{place}/objects"))
 

@@ -64,7 +64,7 @@ class Scope(NamedTuple):
         limits: for the files to search.
         bounds: for unpacking archives.
         baseline: findings that are accepted.
-        earlier: whether to search for all earlier values; if not, for those that may still be valid and are at hand.
+        earlier: whether to search for all previous versions; if not, for those that may still be valid and are at hand.
         match_name: whether a pattern of ``only`` or ``excepted`` means an entry.
         add_others: adds what to search for besides the store's values; called only if there is something to search.
     """

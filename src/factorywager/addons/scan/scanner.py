@@ -51,7 +51,7 @@ class Scanner:
 
     Attributes:
         window: shared by everything that reads a target; nothing is kept in it between two targets.
-        with_embedded_data: the targets in the last stream that may have packed data within their text.
+        with_embedded_data: the targets in the last stream that may have compressed data within their text.
     """
 
     def __init__(

@@ -296,7 +296,7 @@ def _extract_signature(report: Mapping[str, Any]) -> ReportSignature:
 
 
 def _reject_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """An object whose names are all different: of two equal ones, a person reads the first and a program the last."""
+    """Build a JSON object, rejecting duplicate keys: a person reads the first, but a program the last."""
     made = dict(pairs)
     if len(made) != len(pairs):
         raise ValueError

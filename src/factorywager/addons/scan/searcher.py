@@ -173,7 +173,7 @@ class Searcher:
         return sorted(hits, key=_order)
 
     def _compile_all(self) -> None:
-        """Make all values ready."""
+        """Compile all values for searching."""
         self._candidates = None
         count = len(self._values)
         size = max(_BATCH_SIZE, -(-count // _MAX_BATCHES))
@@ -317,7 +317,7 @@ class _CompiledValues:
         return [hit for copies in found for hit in copies.hits(most)]
 
     def _find_wrapped_regions(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
-        """The parts of the data in which a value may stand across the end of a line of quoted-printable text."""
+        """Return the regions where a value may span a line break in quoted-printable text."""
         reach = 2 * self._longest + CONTEXT
         begin = end = -1
         for at in breaks:
@@ -333,7 +333,7 @@ class _CompiledValues:
             yield begin, end
 
     def _search_unwrapped(self, text: bytes, base: int) -> Iterator[Hit]:
-        """The values that stand across the ends of lines, with their positions in the data."""
+        """Return the values that span line breaks, with their positions in the data."""
         cuts = []  # positions in the joined text
         sizes = [0]  # the bytes that were cut out before the first one, and up to each
         for found in _SOFT_BREAK.finditer(text):

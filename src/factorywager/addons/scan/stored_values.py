@@ -42,7 +42,7 @@ FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
 
 MIN_VALUE_LENGTH: Final = 6  # characters; shorter values occur everywhere by chance
 
-# Earlier values that are searched for unless the user asks for all.  Each takes memory, and time to prepare.
+# Previous versions that are searched for unless the user asks for all.  Each takes memory, and time to prepare.
 _MAX_PREVIOUS_VERSIONS: Final = 1000
 
 # Entries in the guide that are no secrets: a host name occurs in many files and is not a secret.
@@ -56,8 +56,8 @@ class StoredValue(NamedTuple):
         refs: the entries, in order.
         value: wiped by `SearchValues.wipe`.
         modified: when the first entry was last changed; ``None`` if the store does not know.
-        is_replaced: whether it is an earlier value, and no entry has it any more.
-        is_revoked: whether it is an earlier value that is not valid any more.
+        is_replaced: whether it is a previous version, and no entry has it any more.
+        is_revoked: whether it is a previous version that is not valid any more.
         members: the member of each entry's value that has this; an empty text for the whole value.  Empty if all are
             whole.
         sources: where each entry is: an empty text for the store in use, the name of another store, or one of
@@ -76,15 +76,15 @@ class StoredValue(NamedTuple):
 
 
 class SkippedEntry(NamedTuple):
-    """An entry that is not searched for, or only a member of its value, or an earlier value.
+    """An entry that is not searched for, or only a member of its value, or a previous version.
 
     Attributes:
         why: ``too short``, ``an ordinary word``, ``configuration``, ``not asked for``, ``excepted``, ``cannot be
             read: …``, ``protected``, or `FORGOTTEN`.
         member: of the value; an empty text for the whole.
-        is_replaced: whether this is about an earlier value only.
+        is_replaced: whether this is about a previous version only.
         is_secret: whether copies of a secret may remain unnoticed.
-        source: of an earlier value; see `StoredValue.sources`.
+        source: of a previous version; see `StoredValue.sources`.
     """
 
     ref: Ref
@@ -115,7 +115,7 @@ class SearchValues(NamedTuple):
 
 
 def gather_values(operations: Operations, scope: Scope, others: OtherValues) -> Flow[SearchValues]:
-    """Read every value in scope, and the earlier values that may still be valid.
+    """Read every value in scope, and the previous versions that may still be valid.
 
     An entry that cannot be read costs only itself, and so does a store other than the one in use.  The program's own
     services are not listed, and so not searched for, unless one is named.
@@ -261,7 +261,7 @@ def _add(
     left_out: list[SkippedEntry],
     is_over: Callable[[Secret], bool] | None = None,
 ) -> None:
-    """Add a value and the secrets within it, whose copies stand elsewhere by themselves.
+    """Add a value and the secrets within it, which may be copied separately.
 
     Args:
         is_over: whether one of these secrets is revoked, and so left out.
@@ -321,7 +321,7 @@ def _add_previous(
     most: int | None,
     is_over: Callable[[Secret], bool] | None,
 ) -> set[Ref]:
-    """Add earlier values, those that have leaked first, then the latest; returns the entries that have more."""
+    """Add previous versions, those that have leaked first, then the latest; returns the entries that have more."""
     left: set[Ref] = set()
     for number, each in enumerate(sorted(kept, key=_urgency)):
         written = None if each.version is None else each.version.written
@@ -345,7 +345,7 @@ def _urgency(earlier: PreviousVersion) -> tuple[bool, float]:
 def _drop_unsearchable(
     values: Iterable[StoredValue], left_out: list[SkippedEntry], *, demanded: bool
 ) -> Iterator[StoredValue]:
-    """Leave out the values that occur everywhere by chance, and so cannot show where they come from."""
+    """Drop values so common that a match would say nothing about its origin."""
     for stored in values:
         text = _text(stored.value)
         why = None
@@ -384,7 +384,7 @@ class _ValueSet:
         self._found: dict[bytes, StoredValue] = {}
 
     def add(self, stored: StoredValue) -> None:
-        """Add a value, or its entries to the equal one that is there; an earlier value changes no present one."""
+        """Add a value, or merge its entries into an equal one. A previous version never changes a current value."""
         from hashlib import blake2b
 
         with stored.value.bytes as view:

@@ -119,7 +119,7 @@ def detect_archive(buffer: bytearray, size: int, end: bytes = b"") -> str | None
 # --- decoders -------------------------------------------------------------------------------------
 
 _MAX_WINDOW_SIZE: Final = 128 << 20  # bytes of memory that xz, lzma and zstd may ask for
-_CHUNK_SIZE: Final = 1 << 12  # bytes of packed data
+_CHUNK_SIZE: Final = 1 << 12  # bytes of compressed data
 
 
 class ZlibDecompressor:
@@ -349,7 +349,7 @@ class ChunkedDecoder(io.RawIOBase):
         return size
 
     def _piece(self) -> bytes:
-        """The next one; it is empty only at the end."""
+        """Return the next chunk; empty only at the end."""
         raise NotImplementedError
 
 

@@ -31,23 +31,23 @@ class SyncBase:
         self._place = Ref("places", pairing)
 
     def read(self) -> Flow[dict[str, SyncedState]]:
-        """The entries in step, by name; none before the first run."""
+        """The entries in sync, by name; none before the first run."""
         held = yield from self.records.vault.get_many(self._service, None, self.records.terms())
         return {name: SyncedState(*loads(value.reveal())) for name, value in held.items()}
 
     def place(self) -> Flow[str | None]:
-        """The place of the other store's entries then; ``None`` if it is not known."""
+        """Where the remote's entries were at the last sync; ``None`` if unknown."""
         found = yield from self.records.vault.get(self._place, self.records.terms())
         return None if found is None else found.reveal()
 
     def set_place(self, place: str) -> Flow[None]:
-        """Remember a new place; the entries in step with the earlier one are forgotten by then."""
+        """Record a new location. The state synced with the old one must already be cleared."""
         terms = self.records.terms()
         yield from self.records.vault.set(FORMAT_REF, Secret(str(FORMAT.number)), terms, PLAIN)
         yield from self.records.vault.set(self._place, Secret(place), terms, PLAIN)
 
     def write(self, name: str, known: SyncedState | None) -> Flow[None]:
-        """Remember that an entry is in step, or that it is in neither store."""
+        """Remember that an entry is in sync, or that it is in neither store."""
         ref, terms = Ref(self._service, name), self.records.terms()
         if known is None:
             yield from self.records.vault.delete(ref, terms)
@@ -66,8 +66,7 @@ class SyncBase:
 
 
 def check_format(records: JournalReader[AppliedChange]) -> Flow[None]:
-    """
-    Raises:
-        UnavailableError: a later version remembers these pairings.
+    """Raises:
+    UnavailableError: a later version remembers these remotes.
     """
     FORMAT.check_version_record((yield from records.vault.get(FORMAT_REF, records.terms())))

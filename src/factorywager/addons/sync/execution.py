@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 _BatchResult: TypeAlias = tuple[dict[str, T | FactoryWagerError], StoreError | None]
 
-_BATCH_SIZE: Final = 32  # changes between two records of the entries in step; the next run finds those of a killed one
+_BATCH_SIZE: Final = 32  # changes between two records of the entries in sync; the next run finds those of a killed one
 _ORDER: Final = (SyncAction.PULL, SyncAction.PUSH, SyncAction.DELETE_HERE, SyncAction.DELETE_THERE)
 
 
@@ -33,7 +33,7 @@ class ChangePlan(NamedTuple):
     """The changes that would bring two stores in sync. It holds no values.
 
     Attributes:
-        changes: one for each entry, also for those that are in step.
+        changes: one for each entry, also for those that are in sync.
         seal: of the states of both sides: another plan has the same only if nothing has changed in between.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
         labels, twins: see `spellings.MatchedSpellings`.
@@ -72,7 +72,7 @@ class PlanExecutor:
         operations: on the store in use.
         here, there: the sides.
         ledger: held while this runs.
-        base: the entries that were in step before.
+        base: the entries that were in sync before.
     """
 
     def __init__(
@@ -156,7 +156,7 @@ class PlanExecutor:
         done: list[EntryChange],
         failed: dict[str, FactoryWagerError],
     ) -> Flow[None]:
-        """Add the changes that were tried to ``done`` or ``failed``, and remember the entries that are in step."""
+        """Add the changes that were tried to ``done`` or ``failed``, and remember the entries that are in sync."""
         in_step: dict[str, SyncedState | None] = {}
         for change in changes:
             state = ended.get(change.name)
@@ -179,7 +179,7 @@ class PlanExecutor:
     def _try_each(
         self, changes: Sequence[EntryChange], step: Callable[[EntryChange], Flow[T]]
     ) -> Flow[_BatchResult[T]]:
-        """Take a step for several of one kind: at once, if that is slow and the target writes only from a known state.
+        """Apply a step to changes of one kind: concurrently, if it is slow and the target has conditional writes.
 
         Returns:
             The outcome of each, by name; and the error that concerns all, after which the others were not tried.
@@ -208,7 +208,7 @@ class PlanExecutor:
         return dict(ended), failures[0] if failures else None
 
     def _apply_in_one_write(self, changes: Sequence[EntryChange]) -> Flow[_BatchResult[SideState]]:
-        """Bring several of one kind in one write; the result is that of `_try_each`."""
+        """Apply changes of one kind in a single write. Returns the same as `_try_each`."""
         ended: dict[str, SideState | FactoryWagerError] = {}
         ready: dict[str, tuple[Secret | None, SideState]] = {}
         failure = None
@@ -304,7 +304,7 @@ def _split(changes: Sequence[EntryChange]) -> list[Sequence[EntryChange]]:
 
 
 def make_synced_state(here: SideState, there: SideState) -> SyncedState | None:
-    """The base of an entry that is in step; ``None`` if neither side has it."""
+    """The base of an entry that is in sync; ``None`` if neither side has it."""
     if here.fingerprint is None or here.revision is None or there.revision is None:
         return None
     return SyncedState(here.fingerprint, here.revision, there.revision)

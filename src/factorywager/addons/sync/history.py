@@ -42,7 +42,7 @@ class CommonState(NamedTuple):
     """The state with which the merge compares both sides.
 
     Attributes:
-        known: the entries that were in step at the latest moment that both sides have seen.
+        known: the entries that were in sync at the latest moment that both sides have seen.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
     """
 
@@ -66,7 +66,7 @@ class SyncHistory:
         self._runs: list[str] = []
         self._seen = RunsSeen(0, 0)
         self._ahead = [False, False]  # sides that have seen runs of which these records know nothing
-        self._state: Mapping[str, SyncedState] = {}  # the entries in step at the latest moment that both have seen
+        self._state: Mapping[str, SyncedState] = {}  # the entries in sync at the latest moment that both have seen
         self._has_begun = False
         self.is_marked = False
 
@@ -94,7 +94,7 @@ class SyncHistory:
         """The state that both sides have in common.
 
         Args:
-            known: the entries in step after the last run.
+            known: the entries in sync after the last run.
             here, there: the states of both sides.
         """
         every = len(self._runs)
@@ -165,7 +165,7 @@ class SyncHistory:
     def _without_rewritten(
         self, known: Mapping[str, SyncedState], here: Mapping[str, SideState], there: Mapping[str, SideState]
     ) -> Mapping[str, SyncedState]:
-        """The same; an entry is doubtful if a side that is ahead of these records has written its value once more."""
+        """Mark entries as having no common state if a side ahead of these records rewrote the same value."""
         if not any(self._ahead):
             return known
         return {
@@ -198,7 +198,7 @@ class SyncHistory:
         return None
 
     def _read_snapshots(self) -> Flow[list[dict[str, SyncedState | None]]]:
-        """The entries in step before each run, of those that it was to change."""
+        """The entries in sync before each run, of those that it was to change."""
         held = yield from self._records.vault.get_many(self._service, None, self._records.terms())
         said = [loads(held[run].reveal()) if run in held else {} for run in self._runs]
         return [{name: None if each is None else SyncedState(*each) for name, each in run.items()} for run in said]
@@ -211,11 +211,11 @@ def find_common_state(
     there: Mapping[str, SideState],
     seen: RunsSeen,
 ) -> dict[str, SyncedState]:
-    """The entries that were in step at the latest moment that both sides have seen.  No I/O.
+    """The entries that were in sync at the latest moment that both sides have seen.  No I/O.
 
     Args:
-        before: the entries in step before each run, of those that it was to change.
-        known: the entries in step after the last one.
+        before: the entries in sync before each run, of those that it was to change.
+        known: the entries in sync after the last one.
     """
     found = {}
     for name in {*known, *(name for run in before for name in run)}:
@@ -242,17 +242,17 @@ def find_common_state(
 def state_at(
     at: int, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
 ) -> dict[str, SyncedState]:
-    """The entries in step before a run."""
+    """The entries in sync before a run."""
     former = {**known}
     for run in reversed(before[at:]):
-        former |= run  # type: ignore[arg-type]  # those that were not in step are left out
+        former |= run  # type: ignore[arg-type]  # those that were not in sync are left out
     return {name: each for name, each in former.items() if each is not None}
 
 
 def _states(
     name: str, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
 ) -> list[tuple[int, SyncedState | None]]:
-    """The states in which an entry was in step, in order, each with the number of the run that began after it."""
+    """The states in which an entry was in sync, in order, each with the number of the run that began after it."""
     states = [(len(before), known.get(name))]
     for at in range(len(before) - 1, -1, -1):
         if name in before[at] and _get_fingerprint(before[at][name]) != _get_fingerprint(states[0][1]):
@@ -267,10 +267,10 @@ def _get_fingerprint(held: SideState | SyncedState | None) -> str | None:
 def _find_last_synced_run(
     states: Sequence[tuple[int, SyncedState | None]], fingerprint: str | None, reached: int | None
 ) -> int | None:
-    """The number of the run before which a side was last in step.
+    """The number of the run before which a side was last in sync.
 
     It may have a later value than its mark shows, as after a copy that was made during a run.  Without a mark, its
-    value shows the number, if it was in step only once.
+    value shows the number, if it was in sync only once.
     """
     alike = [at for at, state in states if at >= (reached or 0) and _get_fingerprint(state) == fingerprint]
     if reached is None:

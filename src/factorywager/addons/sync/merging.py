@@ -84,7 +84,7 @@ class SyncConsent(NamedTuple):
     Attributes:
         prune: carry deletions over.
         deletions: exactly so many, however many there are.
-        adopt: the names of entries that others maintain, and that this pairing maintains from now on.
+        adopt: the names of entries that others maintain, and that this remote maintains from now on.
         here, there: the names of entries whose conflict this side wins.
         newer: the names of entries whose conflict the side wins that has written last, by its own clock.
     """
@@ -98,7 +98,7 @@ class SyncConsent(NamedTuple):
 
     @property
     def as_json(self) -> dict[str, Any]:
-        """The same as JSON values; two that allow the same are equal."""
+        """The consent as JSON values. Two that allow the same are equal."""
         return {name: each if isinstance(each, int | None) else sorted(each) for name, each in self._asdict().items()}
 
 
@@ -176,7 +176,7 @@ def resolve_conflicts(
 
 
 def detect_renames(changes: Sequence[EntryChange]) -> list[EntryChange]:
-    """The same, each deletion with the new entry that has its value, if there is one: the entry was renamed."""
+    """Pair each deletion with the new entry that has its value, if any, as a rename."""
     new: dict[tuple[bool, str | None], str] = {}
     for change in changes:
         target, source = change.sides
@@ -198,12 +198,12 @@ def hold_back(
     rotating: Collection[str],
     total: int,
 ) -> list[EntryChange]:
-    """The same, each with the reason for which it is not made, if there is one.
+    """Return the changes, each marked with the reason to withhold it, if any.
 
     Args:
         strangers: entries there that others maintain.
         rotating: entries here whose rotation is not finished.
-        total: how many entries were in step before.
+        total: how many entries were in sync before.
     """
     deletions = [change for change in changes if change.action.deletes]
     limit = max(_MIN_DELETION_LIMIT, total * _DELETION_PERCENT // 100)

@@ -23,7 +23,7 @@ class AppliedChange(NamedTuple):
     """One entry that a run changes in one of the two stores.
 
     Attributes:
-        pairing: the pairing's key.
+        pairing: the remote's key.
         there: whether it is the other store that is changed.
         before, after: fingerprints of the value; ``None`` for no entry.
         known: the base before.
@@ -79,7 +79,7 @@ class SyncAttempt:
         yield Work(work, self._deadline)
 
     def end(self) -> None:
-        """Forget it: it has ended, or the user knows of it.  At once, so that a canceled task does so too."""
+        """Clear the record once the run has ended or was reported. Synchronous, so a canceled task does it too."""
         discard(self._path)
 
     def find_aborted_start(self, latest: Journal[AppliedChange] | None) -> int | None:

@@ -16,7 +16,7 @@ class SyncRemote(NamedTuple):
     """A remote: the two services that are kept in sync, and how.
 
     Attributes:
-        identity: the same for all users of the project's file; it marks the entries that the pairing maintains.
+        identity: the same for all users of the manifest; it marks the entries that the remote maintains.
         store: the other store, as ``--store`` names it.
         here, there: the services.
         prefix: the beginning of each name there.
@@ -41,7 +41,7 @@ class SyncRemote(NamedTuple):
 
 
 def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
-    """The pairings of a project, by name.
+    """The remotes of a project, by name.
 
     Args:
         service: where the entries are in the store in use.

@@ -264,7 +264,7 @@ class SyncSide:
         return None if found is None else found.reveal()
 
     def set_mark(self, text: str) -> Flow[None]:
-        """Leave a mark, which goes back with the entries if the store is restored from a copy."""
+        """Write a marker, which reverts with the entries if the store is restored from a copy."""
         assert self._marked is not None
         yield from self.operations.internally("a mark of sync").set(self._marked, Secret(text))
 
@@ -332,7 +332,7 @@ class SyncSide:
         return self.operations.serving(self.operations.terms())
 
     def _to_merge_names(self, found: Mapping[str, T]) -> dict[str, T]:
-        """The same by the names of the merge, from the store's."""
+        """Convert a mapping's keys from the store's spelling to the merge's."""
         keys = {
             name.removeprefix(self._prefix): each
             for name, each in found.items()
@@ -357,7 +357,7 @@ class SyncSide:
         return self._to_merge_names(states)
 
     def _read_each(self, names: list[str]) -> Flow[dict[str, SideState]]:
-        """One by one: some may be read, and others not."""
+        """Read entries one by one, since only some may be readable."""
         found = {}
         yield from self.read_ahead(names)
         for name in names:

@@ -79,7 +79,7 @@ def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
 
 
 def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Collection[str]) -> SyncConsent:
-    """The same, with the names of the merge where the user gave a variable or its entry."""
+    """Return the consent with the user's variable or entry names converted to the merge's names."""
     aliases = {alias: name for name, label in labels.items() if name in names for alias in (label, entry_name(label))}
 
     def translate(given: Collection[str]) -> list[str]:
@@ -94,7 +94,7 @@ def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Co
 
 
 def hold_twins(changes: Sequence[EntryChange], twins: Mapping[str, str]) -> list[EntryChange]:
-    """The same, without pushes that would give the remote a second spelling of a variable."""
+    """Withhold the pushes that would give the remote a second spelling of a variable."""
     reasons = {
         name: f"stored as both {variable} and {entry}; keep only one"
         for entry, variable in twins.items()

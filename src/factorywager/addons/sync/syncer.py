@@ -60,7 +60,7 @@ class _Comparison(NamedTuple):
     """The states of both sides, and the one that they have in common.
 
     Attributes:
-        known: the entries in step at the latest moment that both sides have seen.
+        known: the entries in sync at the latest moment that both sides have seen.
         older: see `ChangePlan`.
     """
 
@@ -76,7 +76,7 @@ class Syncer:
 
     Args:
         operations: the store in use.
-        other: the pairing's other store.
+        other: the remote's store.
         now: seconds since 1970.
         project: its declared names; without a project, only equal names are the same entry.
         copies: if the other store is the project's team file; they know what was equal between two runs.
@@ -114,7 +114,7 @@ class Syncer:
         return find_rejected(plan, *self._spell_sides(Fingerprints()))
 
     def plan_for_saving(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
-        """A plan whose seal `apply` knows again: the records get their key, if there is none yet."""
+        """Make a plan whose seal `apply` can verify later. Creates the records' key if there is none."""
         ledger = yield from (yield from self._open_reader()).open_writer()
         try:
             yield from ledger.ensure_vault()
@@ -128,7 +128,7 @@ class Syncer:
         return [journal for journal in journals if journal.items[0].pairing == self.pairing.key]
 
     def count_in_sync(self) -> Flow[int]:
-        """The number of entries that were in step at the last look."""
+        """Return how many entries were in sync at the last comparison."""
         return len((yield from SyncBase((yield from self._open_reader()), self.pairing.key).read()))
 
     # --- changing ---------------------------------------------------------------------------------
@@ -349,8 +349,9 @@ class Syncer:
     # --- applying ---------------------------------------------------------------------------------
 
     def _begin(self, base: SyncBase, plan: ChangePlan, look: _Comparison) -> Flow[None]:
-        """Remember the state that the plan was made from, and the entries that are in step already: both sides got the
-        same value, or a killed run has brought it."""
+        """Remember the state that the plan was made from, and the entries that are in sync already: both sides got the
+        same value, or a killed run has brought it.
+        """
         now = {
             change.name: make_synced_state(change.here, change.there)
             for change in plan.changes
@@ -398,7 +399,7 @@ class Syncer:
 
 
 def _require_undoable(latest: Journal[AppliedChange] | None, vain: int | None) -> Journal[AppliedChange]:
-    """The latest run, unless a later one began in vain."""
+    """Return the latest run, unless a later one was aborted before it changed anything."""
     if latest is None:
         raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
     if vain is not None:
@@ -432,7 +433,7 @@ def _end(course: SyncHistory) -> Flow[None]:
 def _hold_forbidden(
     changes: list[EntryChange], side: SyncSide, *, goes_there: bool, deletes: bool
 ) -> Flow[list[EntryChange]]:
-    """The same; changes that the side's store would refuse are held back."""
+    """Withhold the changes that the side's store would reject."""
     names = [
         change.name
         for change in changes

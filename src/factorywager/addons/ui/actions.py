@@ -78,7 +78,7 @@ class ActionContext(NamedTuple):
         return " ".join([command, name, *words[1:]])
 
     def format_command(self, *words: str) -> str:
-        """A command about no entry."""
+        """Format a command that takes no entry."""
         return " ".join([*words, *self.given])
 
 
@@ -88,7 +88,7 @@ def list_forwarded_options(options: CommonOptions) -> list[str]:
 
 
 def suggest_fix(selection: ActionContext) -> str | None:
-    """The command that a reason for a look at the entry names, or else suggests."""
+    """Return the command that fixes, or is suggested for, the reason why the entry needs attention."""
     reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
     for needy in reasons:
         if (named := split_fix(needy)[1]) is not None:

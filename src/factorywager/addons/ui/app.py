@@ -117,7 +117,7 @@ class OverviewApp(CommandRunnerApp, App[None]):
         self.set_interval(_POLL_INTERVAL, self._poll_for_changes)
 
     def on_unmount(self) -> None:
-        """Let go of the store."""
+        """Close the store."""
         self.source.close()
 
     # --- what is known ------------------------------------------------------------------------
@@ -157,21 +157,21 @@ class OverviewApp(CommandRunnerApp, App[None]):
         self._is_gathering = False
 
     def _begin(self, work: Any) -> None:
-        """Do something beside all else, and once: an earlier run is given up."""
+        """Start a background task, canceling its previous run."""
         self.run_worker(work, group=work.__name__, exclusive=True)
 
     def on_overview_app_arrived(self, message: Arrived) -> None:
-        """Show what is there by now."""
+        """Show the data that has loaded so far."""
         self.overview = self.with_copies(message.overview)
         self.show_all()
         self._begin(self._find_details)
 
     def on_overview_app_changed(self) -> None:
-        """Look what it was."""
+        """Reload after a change."""
         self.gather(anew=False)
 
     def show_all(self) -> None:
-        """Draw everything anew."""
+        """Redraw everything."""
         if self.overview is None or not self.has_widgets:
             return
         self.query_one("#summary", Static).update(_build_text([render_summary(self.overview, self.size.width - 2)]))
@@ -263,7 +263,7 @@ class OverviewApp(CommandRunnerApp, App[None]):
     # --- what the user does -------------------------------------------------------------------
 
     def on_row_list_selected(self, message: RowList.Selected) -> None:
-        """Another service, or another entry."""
+        """Handle the selection of another service or entry."""
         self.query_one(ValueView).forget()
         self.query_one("#side").scroll_home(animate=False)
         if message.rows.id == "services":
@@ -340,7 +340,7 @@ class OverviewApp(CommandRunnerApp, App[None]):
         return False
 
     def _handle_exception(self, error: Exception) -> None:
-        """Ignore what ends too late to find its place on the screen."""
+        """Ignore errors from work that finishes after its widgets are gone."""
         reason = error.error if isinstance(error, WorkerFailed) else error
         if self.has_widgets or not isinstance(reason, NoMatches):
             super()._handle_exception(error)

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .source import OverviewSource
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched
-_NEEDS_TERMINAL: Final = (8, 9)  # exit statuses of errors that a terminal mends
+_NEEDS_TERMINAL: Final = (8, 9)  # exit statuses of errors that a terminal fixes
 _ENTER_ALT_SCREEN, _LEAVE_ALT_SCREEN = (
     "\x1b[?1049h\x1b[H\x1b[2J",
     "\x1b[?1049l",
@@ -66,7 +66,7 @@ class CommandRunnerApp(App[None]):
         return overview if self._copies is None else add_plaintext_copies(overview, self._copies)
 
     def action_act(self, key: str) -> None:
-        """What a key does."""
+        """Run the action bound to a key."""
         action = next(each for each in ACTIONS if each.key == key)
         selection = self.selection()
         if selection is None or self._command_running is not None or (action.of_entry and selection.ref is None):
@@ -125,7 +125,7 @@ class CommandRunnerApp(App[None]):
             self.start(words)
 
     def focus_list(self) -> None:
-        """Give the keys to the list of secrets, before the next one is handled."""
+        """Focus the list of secrets before the next key is handled."""
         self.screen.set_focus(self.query_one("#entries"))
 
     @property
@@ -153,7 +153,7 @@ class CommandRunnerApp(App[None]):
         return command == "set" and not getattr(options, "generates", False)
 
     def start(self, words: str, value: bytes = b"") -> None:
-        """Run a command as a child, and show what it says."""
+        """Run a command as a child process, and show its output."""
         self._command_words = words
         self.query_one(CommandPanel).start(words)
         self.run_worker(self._run(words, value), group="command")

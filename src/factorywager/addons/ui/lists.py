@@ -123,11 +123,11 @@ class RowList(ScrollView):
         self.call_after_refresh(self._reveal)
 
     def on_focus(self) -> None:
-        """The cursor looks different then."""
+        """Redraw the cursor, whose style depends on focus."""
         self.refresh()
 
     def on_blur(self) -> None:
-        """The same."""
+        """Redraw the cursor, whose style depends on focus."""
         self.refresh()
 
     def _move_to(self, number: int) -> None:

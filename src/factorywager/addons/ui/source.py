@@ -51,7 +51,7 @@ class OverviewSource:
         """Gather an overview, and show it after each part.
 
         Args:
-            anew: read the settings and the project's file again, and open the store again.
+            anew: read the settings and the manifest again, and open the store again.
 
         Raises:
             FactoryWagerError: the entries cannot be listed.
@@ -61,7 +61,7 @@ class OverviewSource:
         session = self._get_session()
         try:
             found = create_overview_builder(session, everywhere=None)
-        except ArgumentValueError as error:  # the project's file has a mistake; its entries are there all the same
+        except ArgumentValueError as error:  # the manifest has a mistake; its entries are there all the same
             found = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
             found.record_failure("the manifest", error)
         parts = list(found.list_steps())
@@ -149,7 +149,7 @@ def _create_quiet_output() -> Output:
 
 
 def stat_watched_files() -> tuple[object, ...]:
-    """Changes whenever a file does that the overview depends on: the project's, the audit log, refused requests."""
+    """Return a value that changes with the overview's files: the manifest, audit log and rejected requests."""
     paths = [os.path.join(os.getcwd(), name) for name in _FILES]
     with suppress(FactoryWagerError):
         paths.append(os.path.join(default_home(), "audit", "state"))

@@ -56,7 +56,7 @@ def handle_client(connection: socket.socket, server_context: tuple[Any, ...], pr
     """Answer, or return or end without an answer.
 
     Args:
-        own, proof: see `adopt_client_context`.
+        server_context, proof: see `adopt_client_context`.
         reports: a pipe to the server, for a line: `REJECTED`, or `ANSWERED` and the modules that had to be imported.
     """
     known = set(sys.modules)

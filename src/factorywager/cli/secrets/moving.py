@@ -61,7 +61,7 @@ class SourceEntry(NamedTuple):
 
 
 def read_source_entry(location: EntryLocation) -> Flow[SourceEntry]:
-    """Read an entry with all that is kept of it.
+    """Read an entry with its previous versions and dates.
 
     Raises:
         NotFoundError: there is none.
@@ -86,7 +86,7 @@ def find_entry_info(location: EntryLocation) -> Flow[Info | None]:
 
 
 def read_previous_versions(location: EntryLocation) -> Flow[list[Former]]:
-    """The former values that are kept of an entry, the oldest first."""
+    """Return an entry's previous versions, oldest first."""
     operations, ref = location
     found: list[Former] = []
     try:
@@ -168,7 +168,7 @@ def copy_leak_records(location: EntryLocation, copy: EntryLocation) -> Flow[None
 
 
 def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: EntryLocation) -> Flow[None]:
-    """Delete an entry, whose value another one has.
+    """Delete an entry whose value has been copied to another one.
 
     Raises:
         ConflictError: it has another value by now; both entries are there.
@@ -195,7 +195,7 @@ def _takes_history(store: Store) -> bool:
 
 
 def _has_versions(location: EntryLocation, former: Sequence[Former]) -> Flow[bool]:
-    """Whether these are the latest former values of an entry."""
+    """Whether these are the latest previous versions of an entry."""
     found = yield from read_previous_versions(location)
     same = [each.value for each in found[-len(former) :]] == [each.value for each in former]
     for each in found:

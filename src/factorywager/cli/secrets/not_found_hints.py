@@ -32,7 +32,7 @@ def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
     elif own is not None and (near := _find_similar_name(session, own, error.name)) is not None:
         error.hint = format_service_hint(own) + (f" and use the name {near}" if near != error.name else "")
     elif (near := _find_similar_name(session, error.service, error.name)) == error.name:
-        return  # an earlier version is missing, or a part of the value
+        return  # a previous version is missing, or a part of the value
     elif near == entry_name(error.name) or (near and _find_elsewhere(session, error.name) is None):
         error.hint = f"did you mean {near}? {error.hint or ''}".rstrip()
     elif (same := _find_elsewhere(session, error.name)) is not None:
@@ -74,7 +74,7 @@ def _list_all(session: Session) -> Sequence[Ref] | None:
 
 
 def format_service_hint(own: str) -> str:
-    """The hint, or the note, that names that service."""
+    """Return the hint that the project's secrets are in the given service."""
     return f"this project's secrets are in another service; add `--service {own}`"
 
 

@@ -39,7 +39,7 @@ class ProtectionPlan(NamedTuple):
     Attributes:
         value: the stored form of its current value.
         readable: its unencrypted values, including the current one.
-        runs: the IDs of the imports, rotations, … that can no longer be undone, by room.
+        runs: the IDs of the imports, rotations, … that can no longer be undone, by journal kind.
         is_leaked: whether a leak record, which has a fingerprint of the value, is deleted.
     """
 
@@ -56,7 +56,8 @@ class ProtectionPlan(NamedTuple):
 
 
 def plan_protection(operations: Operations, ref: Ref) -> Flow[ProtectionPlan]:
-    """
+    """Work out what protecting an entry would delete.
+
     Raises:
         NotFoundError: there is no such entry.
         ArgumentValueError: it is a reference.

@@ -60,7 +60,7 @@ class _MatchingJournals:
         self.journals: list[Journal[Any]] = []
 
     def close(self) -> None:
-        """Let other processes go on."""
+        """Close the journals and release their lock."""
         self.reader.close()
         if self.writer is not None:
             self.writer.close()
@@ -72,18 +72,18 @@ def list_journal_kinds() -> list[JournalKind[Any]]:
 
 
 def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[PurgeResult]:
-    """Remove an entry with everything that this program keeps of it; what was interrupted can be repeated.
+    """Remove an entry and everything that FactoryWager keeps of it. Safe to repeat if interrupted.
 
     What is left of the records gets a new key; older copies of them open only with the store's own.
 
     Args:
-        dry_run: find out only.
+        dry_run: only report what would be removed.
 
     Raises:
         NotFoundError: there is nothing of such an entry.
         ConflictError: a migration or a rotation of it is not finished, and needs what it has kept.
         DeadlineError: another process migrates, rotates or syncs, and did not end; nothing was changed.
-        PlatformError: former values could not be removed.
+        PlatformError: previous versions could not be removed.
 
     .. versionadded:: 1.4
     """
@@ -119,7 +119,7 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
 
 
 def find_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
-    """Return the IDs of the runs that `forget_runs` would drop, by room."""
+    """Return the IDs of the runs that `forget_runs` would drop, by journal kind."""
     return _visit_runs(operations, ref, values, dry_run=True)
 
 
@@ -149,7 +149,7 @@ def _visit_runs(
 
 
 def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
-    """The numbers of migrations, rotations, … of an entry that can still be undone, by room.
+    """The numbers of migrations, rotations, … of an entry that can still be undone, by journal kind.
 
     Raises:
         ConflictError: one of them is not finished.
@@ -211,7 +211,7 @@ def _has_any_value(operations: Operations, ref: Ref, values: Sequence[Secret]) -
 def _find_journals(
     operations: Operations, matching: _MatchingJournals, ref: Ref, values: Sequence[Secret], *, dry_run: bool
 ) -> Flow[None]:
-    """Find the runs of a room that are about the entry, or have kept one of its values.
+    """Find the runs of one kind that are about the entry, or have kept one of its values.
 
     Until it is closed, no other process begins, resumes or undoes one.
     """
@@ -238,7 +238,7 @@ def contains_value(value: Secret, held: bytes) -> bool:
 
 
 def renew_history(operations: Operations) -> Flow[None]:
-    """A new key for the former values of other entries, if there are any."""
+    """Re-encrypt the previous versions of other entries with a new key, if there are any."""
     history_vault = RecordVault(
         records_home(RECORD_KIND, operations.name), KeyStore(operations), "previous versions", "they are lost"
     )

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 
 
 def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
-    """Warn of each file in which a migration has put a reference to an entry that is about to go.
+    """Warn of each file in which a migration has put a reference to an entry that is about to be removed.
 
     Args:
-        purging: whether the copies that could bring the value back go too.
+        purging: whether the copies that could restore the value are removed too.
         instead: the reference that the files need from now on, if the entry has another name then.
     """
     with suppress(UnavailableError):  # without a home directory
@@ -31,7 +31,7 @@ def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[st
     """Warn of each file of another folder, as of another work tree, whose programs get these entries too.
 
     Args:
-        besides: the files that are no others.
+        besides: the files to skip.
     """
     from ...project.migrated.file_references import find_file_references
 

@@ -42,7 +42,7 @@ class TeamOperations:
         return self._administer(Verb.INIT, lambda admin, terms: admin.key(terms))
 
     def init(self, name: str) -> Flow[None]:
-        """Begin a team with this user as its only member.
+        """Create a team with this user as its only member.
 
         Raises:
             ConflictError: there is one, or its file is only lost here.
@@ -71,7 +71,7 @@ class TeamOperations:
         return self._administer(Verb.REKEY, lambda admin, terms: admin.add(name, public, terms))
 
     def remove(self, name: str) -> Flow[None]:
-        """Encrypt everything anew, to the others; see `TeamAdmin.remove`."""
+        """Remove a member, and re-encrypt everything for the others; see `TeamAdmin.remove`."""
         return self._administer(Verb.REKEY, lambda admin, terms: admin.remove(name, terms))
 
     def repair(self) -> Flow[Sequence[str]]:

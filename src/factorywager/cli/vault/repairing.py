@@ -59,10 +59,10 @@ class RecordsRepairResult(NamedTuple):
 
 
 def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
-    """All of them.
+    """List the records of every store.
 
     Args:
-        names: of the stores that there are.
+        names: the names of the known stores.
     """
     found = []
     for directory in list_record_directories():
@@ -133,7 +133,7 @@ def repair(
 
 
 def _is_lost(records: StoreRecords, error: FactoryWagerError) -> bool:
-    """Whether nothing opens the records any more.  Else their store is out of reach, or is at another place now."""
+    """Whether the records can never be opened again, rather than their store being unavailable."""
     alone = not records.store or is_user_store(records.store)
     return isinstance(error, CorruptError) or (alone and isinstance(error, (NotFoundError, AuthenticationError)))
 
@@ -154,7 +154,7 @@ def _with_vault(
     registry: Registry,
     act: Callable[[VaultStore], Flow[T]],
 ) -> Flow[T]:
-    """Run ``act`` on the vault of some records, and close the store that has its key."""
+    """Run a function on the vault of some records, and close the store that has its key."""
     store = open_provider(registry.provider(records.store), settings) if records.store else open_user_store()
     key_operations = operations.on(store)
     vault = open_record_vault(records.directory, KeyStore(key_operations))

@@ -59,7 +59,7 @@ class ExceptionCopier:
         return made.with_traceback(traceback and self._traceback(traceback))
 
     def _copy_instance(self, error: BaseException) -> BaseException:
-        """One of the same class, if it writes the same text."""
+        """Copy an exception as the same class, if the copy formats the same way."""
         kind = type(error)
         base: Any = next(each for each in kind.__mro__ if each.__module__ == "builtins")
         text = self._redactor.text(try_format(str, error) or "")
@@ -114,7 +114,7 @@ def _make_proxy_exception(kind: type, base: type, texts: tuple[str, str], *forwa
 
 @lru_cache(1024)
 def _make_code(code: CodeType, instruction: int, line: int, source: str) -> tuple[CodeType, int]:
-    """A code that has an instruction at the same place, and that instruction."""
+    """Return a code object with an instruction at the same source position, and that instruction."""
     line = max(line, 1)  # billiard writes -1 where it left frames out
     begin, end, column, end_column = next(islice(code.co_positions(), instruction // 2, None), (None,) * 4)
     if begin != line or end is None or column is None or end_column is None:
@@ -232,7 +232,7 @@ class _MaskedSource(str):
         return "".join(self._lines)
 
     def column(self, line: int, column: int) -> int:
-        """The place of a column of the real line, in bytes."""
+        """Map a column of the real line to the masked line, in bytes."""
         before = linecache.getline(str(self), line).encode()[:column].decode(errors="replace")
         return len(self._redactor.text(before).encode())
 

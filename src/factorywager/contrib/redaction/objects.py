@@ -36,7 +36,7 @@ class MaskedProxy:
 
     @classmethod
     def make(cls, texts: tuple[str, str], of: Any = None, clean: Callable[[Any], Any] = str) -> Any:
-        """An object with these answers to `str` and `repr`."""
+        """Create an object that returns these texts from `str` and `repr`."""
         made = cls.__new__(cls, texts[0]) if issubclass(cls, str) else cls.__new__(cls)
         made.__texts, made.__of, made.__clean = texts, of, clean
         return made
@@ -164,7 +164,7 @@ class ObjectWalk:
         return clean
 
     def _dict(self, value: dict[Any, Any]) -> Any:
-        """Of the same class, since gunicorn's has an answer for every key; but without its hooks."""
+        """Copy a dict as the same class (gunicorn's has a default for every key), without calling its hooks."""
         base: Any = OrderedDict if isinstance(value, OrderedDict) else dict
         made = base.__new__(type(value))
         if isinstance(value, defaultdict):

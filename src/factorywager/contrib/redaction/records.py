@@ -78,7 +78,7 @@ def resolve_exc_info(event: Any) -> Any:
 
 
 def _flatten_message(redactor: Redactor, record: LogRecord, message: str) -> None:
-    """Make the message one text if its parts do not show it: a value was put together, or a ``%d`` was to write it."""
+    """Format the message now if masking its parts is not enough: a value spans them, or a ``%d`` formats it."""
     parts = _message(record)
     if parts is not None and parts.count(_MASK) >= message.count(_MASK) and redactor.text(parts) == parts:
         return

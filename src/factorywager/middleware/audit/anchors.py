@@ -80,7 +80,7 @@ def read_from_store(operations: BaseOperations, log: str) -> Flow[LogAnchor | No
 
 
 def make_kernel_writer(log: str) -> Callable[[bytes], None]:
-    """A function that gives the kernel an anchor of a log to remember, as `encode_anchor`.
+    """Return a function that saves an encoded anchor of a log in the kernel keyring.
 
     It does nothing where the kernel has no keyrings, as in many containers.
     """
@@ -88,7 +88,7 @@ def make_kernel_writer(log: str) -> Callable[[bytes], None]:
 
 
 def read_from_kernel(log: str) -> LogAnchor | None:
-    """The anchor that the kernel remembers of a log."""
+    """Return the log's anchor from the kernel keyring, if there is one."""
     serial = keyctl(_SEARCH, _USER_KEYRING, b"user", _key(log), 0)
     payload = ctypes.create_string_buffer(_MAX_SIZE)
     size = keyctl(_READ, serial, payload, _MAX_SIZE) if serial >= 0 else -1
@@ -117,7 +117,7 @@ def draft_mismatch_record(directory: str, state: LogState, by: str, anchor: LogA
 
 
 def is_due(state: LogState) -> bool:
-    """Whether the store should remember the log again."""
+    """Whether a new anchor should be saved in the store."""
     behind = state.step.number - state.anchored
     return behind >= _INTERVAL_RECORDS or (
         behind > 0 and time_ns() // 1000 - state.anchored_at >= _INTERVAL_MICROSECONDS

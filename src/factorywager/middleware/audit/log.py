@@ -19,7 +19,7 @@ from .writing import FAILURES, STORE, LogWriter, make_damaged_state_error, read_
 _PAUSE: Final = 0.0002  # between two tries
 _TRIES: Final = 250  # of `AuditLog.write_soon`
 _LOCK_TIMEOUT: Final = 2.0
-_BACKOFF_SECONDS: Final = 10.0  # after a wait in vain, no operation waits again for so long
+_BACKOFF_SECONDS: Final = 10.0  # after a wait times out, no operation waits again for this long
 
 
 class AuditLog:
@@ -115,10 +115,11 @@ class AuditLog:
         return state
 
     def append(self, writer: LogWriter, state: LogState, drafts: Sequence[RecordDraft]) -> LogState:
-        """Add records while the log is held, whether it is on or not; the kernel remembers the last one."""
+        """Append records while holding the lock, even if the log is off, and anchor the last in the kernel."""
         if not writer.introduced:
             writer.kernel = anchors.make_kernel_writer(state.log)
-        if not writer.is_sole_writer:  # the files may be an old copy, and from here on the kernel forgets what it knows
+        # the files may be an old copy, and the kernel's anchor is about to be overwritten
+        if not writer.is_sole_writer:
             drafts = [
                 *anchors.draft_mismatch_record(
                     self.directory, state, "the kernel", anchors.read_from_kernel(state.log)
@@ -131,7 +132,7 @@ class AuditLog:
         return state
 
     def mark_anchored(self) -> Flow[LogState | None]:
-        """Note that a store is about to remember the log's end, so that no other process does it too."""
+        """Record that a store is about to save an anchor, so that no other process saves one too."""
         writer = yield from self.acquire()
         try:
             state = writer.state()

@@ -48,7 +48,7 @@ def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegment
     written = list_segments(directory)[-1:]
     now = time() * 1e6
     for segment, checked in check_segments(directory, seed):
-        if checked.place.step.number > tree.size:  # else one that was killed has left it
+        if checked.place.step.number > tree.size:  # otherwise a killed prune left it behind
             times = [peek_time(line) for line in checked.whole]
             # a clock that was wrong for a while does not decide about the other records
             is_old = any(each < before * 1e6 for each in times)
@@ -78,7 +78,7 @@ def prune(directory: str, old: PrunableSegments) -> Flow[None]:
         log.close()
     for segment in old.segments:
         remove(segment.path, FAILURES)
-        remove(segment.path + COMPRESSED_SUFFIX, FAILURES)  # of one that was killed while it compressed
+        remove(segment.path + COMPRESSED_SUFFIX, FAILURES)  # left by a process that was killed while compressing
     remove_orphans(directory, list_segments(directory))
 
 

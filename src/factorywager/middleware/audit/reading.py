@@ -153,7 +153,7 @@ class TimeCutoff:
         self._latest = 0
 
     def is_before(self, moment: int) -> bool:
-        """Whether the next record, with this time, and so all in front of it, are from before."""
+        """Whether the next record, which has this timestamp, and all records before it precede the cutoff."""
         before = self._latest <= moment < self._since
         if moment <= self._now:
             self._latest = max(self._latest, moment)

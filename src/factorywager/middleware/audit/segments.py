@@ -76,7 +76,7 @@ def list_segments(directory: str) -> list[Segment]:
         raise FAILURES.translate(error, directory, "read") from None
     plain = {
         name for name in names if not name.endswith(COMPRESSED_SUFFIX)
-    }  # of one that was being compressed, this counts
+    }  # if a segment was being compressed, the uncompressed file counts
     wanted = [
         name
         for name in names

@@ -72,7 +72,8 @@ def _drop_earlier(actions: dict[AuditAction, Occurrences], start: int) -> Iterat
 
 
 def _summarize_segment(segment: Segment, files: SummaryFiles, start: RatchetStep) -> SegmentSummary:
-    """
+    """Return a segment's summary, updating the cached one if the file has changed.
+
     Args:
         start: the keys of record 0.
     """
@@ -110,13 +111,13 @@ def _hash_prefix(data: bytes, size: int) -> str:
 
 
 def _begin_summary(data: bytes, start: RatchetStep) -> SegmentSummary:
-    """The summary of none of a segment's lines."""
+    """Return an empty summary for a segment."""
     place = find_segment_start(data, start)
     return SegmentSummary("", 0, _hash_prefix(data, 0), start if place is None else place.step, array("q"), {}, b"{}")
 
 
 def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: RatchetStep) -> SegmentSummary:
-    """The summary of a segment's first ``end`` bytes, from that of fewer."""
+    """Extend a summary to cover the segment's first ``end`` bytes."""
     if end == summary.size:
         return summary
     lines = data[summary.size : end].removesuffix(b"\n").split(b"\n")

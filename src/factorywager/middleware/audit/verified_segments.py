@@ -68,7 +68,7 @@ class VerifiedSegments:
         place: RecordPosition,
         limit: Callable[[], int],
     ) -> CheckedSegment:
-        """Check a segment, and remember it if it is whole.
+        """Check a segment, and remember it if it is intact.
 
         Args:
             data: the bytes of its file.
@@ -98,13 +98,13 @@ class VerifiedSegments:
         return checked
 
     def knows(self, name: str) -> bool:
-        """Whether a segment was whole before."""
+        """Whether an earlier check found this segment intact."""
         return name in self._known
 
     def add_verified(
         self, name: str, whole: IntactSegment, place: RecordPosition, read: Callable[[], bytes]
     ) -> CheckedSegment:
-        """Remember a segment that another process has just found whole; returns what `check_segment` would.
+        """Remember a segment that another process has just found intact, and return its check result.
 
         Args:
             read: returns its lines.
@@ -143,13 +143,13 @@ class VerifiedSegments:
 
 
 def summarize_intact(data: bytes, place: RecordPosition, end: RecordPosition) -> IntactSegment:
-    """The summary of a segment that is whole from one place to another."""
+    """Summarize a segment that is intact between two positions."""
     first, last = place.step.number, end.step.number
     return IntactSegment(len(data), _hash(data), first, place.before.decode(), last, end.before.decode())
 
 
 def _is_unchanged(whole: IntactSegment, data: bytes, place: RecordPosition) -> bool:
-    """Whether a segment that begins at this place still begins with the bytes that were found whole."""
+    """Whether a segment at this position still begins with the bytes that were found intact."""
     return whole.begins_at(place) and whole.size <= len(data) and whole.sum == _hash(data[: whole.size])
 
 

@@ -127,7 +127,8 @@ def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
 
 
 def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]) -> LogVerdict:
-    """
+    """Check all segments, and compare them with the anchors.
+
     Args:
         witnesses: the log's own first.
     """
@@ -201,12 +202,12 @@ def _normalize_fault(fault: LogFault) -> tuple[object, ...]:
 
 
 def _is_authentic(note: LogRecord, checked: CheckedSegment) -> bool:
-    """Whether a record is one, and not only a line that looks so."""
+    """Whether a record is genuine, and not just a line that looks like one."""
     return any(peek_number(line) == note.number for line in checked.whole)
 
 
 def _make_mismatch_fault(by: str, end: int, number: int) -> LogFault:
-    """The fault that ``by`` remembers ``number`` records, and the log has others, or only ``end``."""
+    """Create the fault for an anchor of ``number`` records, if the log has others or only ``end``."""
     return LogFault(by, 0, 0, min(end, number - 1), max(1, number - end))
 
 

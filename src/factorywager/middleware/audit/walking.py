@@ -23,11 +23,11 @@ from .writing import read_log_state
 
 _PARALLEL_THRESHOLD: Final = (
     1 << 25
-)  # bytes that one process checks in less time than it takes to start others and to hear of them
+)  # bytes that one process checks faster than it can start workers and collect their results
 
 
 def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, CheckedSegment]]:
-    """Check one segment after the other; of those that were whole before, only that the bytes are the same.
+    """Check the segments in order. Of those found intact before, check only that the bytes are the same.
 
     Args:
         seed: the log's first.
@@ -59,7 +59,7 @@ def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, Check
 
 
 def _check_in_parallel(parts: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, IntactSegment]:
-    """The segments that are whole; each core checks its share.
+    """Return the intact segments, with each core checking a share of them.
 
     The share of a process that was killed is missing, and is checked afterwards.
     """
@@ -119,7 +119,7 @@ class _CheckWorker:
 
 
 def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, IntactSegment]:
-    """Those of the segments that are whole, if they begin where they claim.
+    """Return those segments that are intact, assuming that they begin where they claim to.
 
     Args:
         step: the keys of a record before them all.

@@ -155,7 +155,7 @@ class LogWriter:
         if self._segment is not None:
             self._segment.close()
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _recover_tail(self, state: LogState) -> LogState:
         """The state with the records that another writer has written, and could not note in it."""

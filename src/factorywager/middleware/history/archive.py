@@ -83,7 +83,7 @@ class HistoryArchive:
         self._vault = RecordVault(directory, store, "previous versions", "they are lost")
 
     def read_history(self, ref: Ref, terms: Terms) -> Flow[VersionHistory]:
-        """The former values of an entry."""
+        """Return the previous versions of an entry."""
         from ...model import Version
 
         def look(entries: VaultEntries) -> VersionHistory:
@@ -97,11 +97,11 @@ class HistoryArchive:
         return self._read(look, terms, VersionHistory((), None, None))
 
     def get(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
-        """A former value."""
+        """Return one previous version."""
         return self._read(lambda entries: entries.get_version(ref, number), terms, None)
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
-        """All former values of these entries."""
+        """Return all previous versions of these entries."""
         return self._read(lambda entries: entries.former(service, names, latest=True), terms, [])
 
     def keep(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
@@ -116,11 +116,11 @@ class HistoryArchive:
         return self._write(add, terms)
 
     def inherit(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
-        """Keep former values of another entry, whose value this one has now."""
+        """Add another entry's previous versions to this one, which now has that entry's value."""
         return self._write(lambda entries: _add(entries, ref, former), terms)
 
     def arrange(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
-        """Keep exactly these former values of an entry, the oldest first."""
+        """Replace an entry's previous versions with exactly these, oldest first."""
 
         def arrange(entries: VaultEntries) -> None:
             entries.delete(ref)
@@ -184,7 +184,7 @@ class HistoryArchive:
         return self._write(write, terms)
 
     def forget(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
-        """Remove the former values and the expiry dates of these entries."""
+        """Remove the previous versions and the expiry dates of these entries."""
 
         def remove(entries: VaultEntries) -> None:
             for name in names:
@@ -234,7 +234,7 @@ def _add(entries: VaultEntries, ref: Ref, former: Sequence[Former]) -> None:
 
 
 def _find_write_time(entries: VaultEntries, ref: Ref) -> int:
-    """When an entry's present value was written, in microseconds: by its backup, or when the one before it went."""
+    """When a value was written, in microseconds: its backdate, or when its predecessor was replaced."""
     restored = entries.get(Ref(HISTORY, _WRITTEN + _encode_ref(*ref)))
     if restored is None:
         return entries.modified(ref)
@@ -242,7 +242,7 @@ def _find_write_time(entries: VaultEntries, ref: Ref) -> int:
 
 
 def _check_format(entries: VaultEntries) -> bool:
-    """Refuse the archive of a later version; returns whether there is a number."""
+    """Reject an archive of a later version. Return whether the archive has a format number."""
     number = entries.get(FORMAT_REF)
     FORMAT.check_version_record(number)
     return number is not None
@@ -260,7 +260,7 @@ def _decode_ref(key: str) -> Ref:
 
 
 def _is_latest(entries: VaultEntries, ref: Ref, value: Secret) -> bool:
-    """Whether a value is there already: a program was killed after it had kept it, and before it replaced it."""
+    """Whether the value is already archived, because a process was killed before replacing it."""
     try:
         latest = entries.get(ref)
     except CorruptError:

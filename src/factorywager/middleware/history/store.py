@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ...stores.abilities import Former, Formers
     from .archive import Backdate, ExpiryRecord, HistoryArchive
 
-# The abilities that verbs look for before they write; a dry run looks for the last.
+# The capabilities that verbs look for before they write; a dry run looks for the last.
 _FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable")
 
 # A date belongs to an earlier value if the entry was written later by more than this: some stores keep whole seconds.
@@ -60,7 +60,7 @@ class HistoryStore:
     def __init__(self, store: Store, *, keeping: bool) -> None:
         self._store = store
         self._keeping = keeping
-        # as attributes, where `isinstance` finds them: this has an ability only if the store has it
+        # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
         own = vars(self)
         own.update({trait: getattr(store, trait) for trait in _FORWARDED_ATTRIBUTES if hasattr(store, trait)})
         for ability, method in (
@@ -193,12 +193,12 @@ class HistoryStore:
             value.wipe()
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
-        """See `TakesHistory`.  What is there already goes along even if nothing more is kept."""
+        """See `TakesHistory`. Existing previous versions are carried over even if history is turned off."""
         if former:
             yield from self._archive.inherit(ref, former, terms)
 
     def arrange(self, ref: Ref, former: Sequence[Former], terms: Terms) -> Flow[None]:
-        """Keep exactly these former values of an entry, the oldest first."""
+        """Replace an entry's previous versions with exactly these, oldest first."""
         return self._archive.arrange(ref, former, terms)
 
     def backdate(self, ref: Ref, written: datetime, terms: Terms) -> Flow[None]:
@@ -210,11 +210,11 @@ class HistoryStore:
         if "_archive" in vars(self):
             self._archive.close()
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     @property
     def _untyped_store(self) -> Any:
-        """The store, for abilities that were looked for before."""
+        """The store without its type, for capabilities that were checked earlier."""
         return self._store
 
     @cached_property

@@ -71,7 +71,7 @@ class OfflineMiddleware:
         return self._call_with_fallback(operation, service, context, call_next)
 
     def copy(self, store: Store, terms: Terms) -> OfflineCache | None:
-        """The copy of a store's values; ``None`` if the store is on this machine, or has no known address."""
+        """Return a store's offline cache; ``None`` if the store is local or has no known address."""
         where = store.where() if hasattr(store, "where") else None
         if where is None:
             return None
@@ -118,7 +118,7 @@ class OfflineMiddleware:
         return found
 
     def _try_cache(self, context: OperationContext, flow: Flow[T]) -> Flow[T | None]:
-        """Do something with a copy; its failure does not fail the operation on the server."""
+        """Run a flow on the offline cache. Its failure is a warning and does not fail the operation."""
         try:
             return (yield from flow)
         except (StoreError, ImportError, OSError) as error:

@@ -149,7 +149,7 @@ def _annotate_error(error: StoreError, service: str, name: str, stored: tuple[st
         error.message += f"; already stored: {', '.join(stored)}"
 
 
-# --- earlier values of an entry ---------------------------------------------------------------
+# --- previous versions of an entry ---------------------------------------------------------------
 
 
 def versions(store: Store, terms: Terms, ref: Ref) -> Flow[list[Version]]:

@@ -32,7 +32,8 @@ _TRIES: Final = 5  # to create an entry that others delete in the same moment
 def get_or_create(
     store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
 ) -> Flow[Secret]:
-    """
+    """Return the entry's value, creating and storing it first if there is none.
+
     Args:
         make: returns the value, or the request that does.
     """

@@ -51,7 +51,7 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
             session.run(adopt.apply_adoptions(operations, adoptions, done, remove=options.remove, progress=progress))
     except BaseException as error:  # noqa: BLE001 - Ctrl-C too: the report must say what was written
         failure = error
-    if options.dry_run:  # it refuses what the real run would refuse, and has done nothing
+    if options.dry_run:  # it raises the same errors as a real run, but has written nothing
         done.clear()
     entries = [
         _describe_adoption(adoption, done, dry_run=options.dry_run) for adoption in adoptions if adoption.entry.name

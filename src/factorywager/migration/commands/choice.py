@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
 
 class MigrateChoice(NamedTuple):
-    """The values that go, and those that are left.
+    """The values to migrate, and those that are skipped.
 
     Attributes:
-        service: the one to which the values go.
+        service: the destination service.
         named: the variables that the user named.
         references: variables whose values refer to entries already.
         limited: whether the options named the values, so that other likely secrets stay on purpose.
@@ -57,10 +57,10 @@ def choose_values(
     destination: MigrationDestination,
     before: Callable[[], None],
 ) -> MigrateChoice:
-    """Choose the values that go.
+    """Choose the values to migrate.
 
     Args:
-        destination: the service to which they go, and its project.
+        destination: the destination service, and its project.
         before: called before the user is asked, to print warnings that matter for the answer.
 
     Raises:
@@ -148,7 +148,7 @@ def _find_declared_entries(session: Session, destination: MigrationDestination) 
 
 
 def _ask(session: Session, offered: Sequence[SkippedValue], marked: set[str]) -> set[str]:
-    """Ask which of these values go."""
+    """Ask which of these values to migrate."""
     note = session.output.note
     first = {one.found.key: one for one in reversed(offered)}
     keys = list(dict.fromkeys(one.found.key for one in offered))

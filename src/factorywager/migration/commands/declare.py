@@ -42,7 +42,7 @@ class ManifestPlan(NamedTuple):
 
 
 def mark_undeclarable(source: ValueFile) -> ValueFile:
-    """The same file of variables; those that a manifest cannot declare stay in it."""
+    """Return the file with the variables that a manifest cannot declare marked to stay in it."""
     if source.format is None or source.format.name != "dotenv":
         return source
     return source._replace(
@@ -108,7 +108,7 @@ def _list_other_files(
 def write_initial_manifest(
     session: Session, options: Options, destination: MigrationDestination, sources: Sequence[ValueFile]
 ) -> Sequence[str]:
-    """Write a manifest, as `init` does, for ``--declare`` without values that go, unless there is one.
+    """Write a manifest, as `init` does, for ``--declare`` when no value is migrated, unless there is one.
 
     Returns:
         Other files of the project that have secrets.

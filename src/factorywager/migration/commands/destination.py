@@ -35,13 +35,13 @@ class MigrationDestination(NamedTuple):
     """The service and project that migrated values go to.
 
     Attributes:
-        service: that of the values.
-        base: that of the project, which has a further one for each profile.
+        service: the service of the values.
+        base: the project's service; each profile has an additional one.
         folder: the folder in which the search for the manifest begins, or that gets one.
         project: the folder's project; ``None`` if there is none yet.
         former: the service of earlier values of the folder, if it is a different one.
         advice: the hint for a conflict with other values; ``None`` if they may be another project's.
-        apart: a service that would keep this project's values apart from those.
+        apart: a service that would separate this project's values from the conflicting ones.
         fallback: the folder's own service, if this is the shared one, for values that would overwrite others there.
     """
 
@@ -113,7 +113,8 @@ def find_destination(
             )
             return MigrationDestination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
         base, former = referred or services.proposed or shared, None
-        if options.declare and base in (services.own, shared):  # others get the file, and share other things
+        # the manifest is shared with teammates, whose shared service has other entries
+        if options.declare and base in (services.own, shared):
             part = name_subproject_service(above, folder) if above is not None and is_member else None
             base = part or services.own or shared
         service = f"{base}/{profile}" if profile else base

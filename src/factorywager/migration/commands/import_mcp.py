@@ -118,7 +118,7 @@ def _read_files(session: Session, names: Sequence[str]) -> list[tuple[McpConfig,
 
 
 def _list_names(token: McpToken) -> set[str]:
-    """What `--only` and `--except` may call a token."""
+    """The names by which `--only` and `--except` can select a token."""
     return {token.name, token.name.lstrip("-"), token.server}
 
 

@@ -1,4 +1,4 @@
-"""`ImportReport`: what `import` says before it changes anything, and afterwards."""
+"""`ImportReport`: the messages of `import`, before and after it changes anything."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class ImportReport:
         self._stuck = [each for each in self._left if self._is_stuck(each)]
 
     def announce(self) -> None:
-        """Name the secrets, what stays in plaintext, and what will not work as before."""
+        """List the secrets, the values that stay in plaintext, and the changes in behavior."""
         if self._moved:
             files = join_names(move.file.shown for move in self._moved)
             settings = sum(each.reason is None or (each.is_committed and each.why == COMMITTED) for each in self._left)
@@ -96,7 +96,7 @@ class ImportReport:
         self.warn()
 
     def warn(self) -> None:
-        """Say which secrets stay, and what will not work as before."""
+        """Warn of the secrets that stay, and of the changes in behavior."""
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._stuck:
             name = f"an earlier line for {each.name}" if each.why == OTHERS_STAY else each.name

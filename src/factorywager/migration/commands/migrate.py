@@ -76,7 +76,7 @@ class MigrateVerb(StrEnum):
     LIST = "list"
 
 
-# besides these a verb takes the common options; all others are refused, as they would have no effect
+# besides these a verb takes the common options; all others are rejected, as they would have no effect
 _OPTIONS_BY_VERB: Final = {
     MigrateVerb.RESUME: {"files", "run", "dry_run"},
     MigrateVerb.UNDO: {"files", "run", "dry_run", "force"},
@@ -230,7 +230,7 @@ def _migrate(
     given = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, given, options.treatment, choice, dry_run=options.dry_run)
     other = session.other_store
-    provider = None if "://" in (other or "") else other  # a reference has no room for a place
+    provider = None if "://" in (other or "") else other  # a reference cannot hold a store address
     if not chosen:
         report.others = write_initial_manifest(session, options, destination, sources)
         return report.result()
@@ -293,7 +293,7 @@ def _would_overwrite(
 
 
 def _confirm_overwriting(session: Session, options: Options, migrations: Migrator, job: MigrationJob) -> MigrationJob:
-    """The same job, once the user at a terminal has agreed to replace the project's own other values."""
+    """Ask a user at a terminal whether to overwrite the project's stored values, and return the updated job."""
     others = [] if job.force else session.run(migrations.plan(job)).conflicts
     if others:
         paths = {one.source.path or "" for one in job.chosen}

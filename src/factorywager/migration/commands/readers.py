@@ -26,7 +26,7 @@ _TOOLS: Final = {
 
 
 def find_helper_tool(source: ValueFile) -> str | None:
-    """The tool that reads a file, if it can ask the store instead of this very file."""
+    """The tool that reads a file, if it can use a credential helper instead."""
     tool = None if source.format is None else _TOOLS.get(source.format.name)
     if tool is None:
         return None
@@ -121,7 +121,7 @@ _DEFAULT_WARNINGS: Final = _ReaderWarnings("tools that read this file will get t
 
 
 def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: FileTreatment) -> None:
-    """Warn of the reactions of the files' programs, before the files are changed."""
+    """Warn how the programs that read these files will react, before the files are changed."""
     if treatment is FileTreatment.KEEP:
         return
     for source in sources:

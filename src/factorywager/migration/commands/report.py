@@ -48,7 +48,7 @@ class MigrateReport:
 
     Args:
         given: the files as the user named them; ``None`` for the environment.
-        choice: the values that go, and those that are left.
+        choice: the values to migrate, and those that are skipped.
 
     Attributes:
         progress: the changes so far; the migration fills it.
@@ -253,7 +253,7 @@ class MigrateReport:
         return first.command() if first.has_project else f"Run `fw init` first. {first.command()}"
 
     def _format_undo_command(self, journal: Journal[FileNote]) -> str:
-        """The command that takes a migration back, from here."""
+        """The command that undoes a migration from the current folder."""
         is_here = belongs_to_folder(journal, get_real_cwd())
         words = ["fw import --undo" if self._session.command == "import" and is_here else "fw migrate --undo"]
         if not is_here:

@@ -176,7 +176,7 @@ class _Setup:
                 yield outcome
 
     def ask_for_groups(self, outcomes: Mapping[str, ValueOutcome]) -> None:
-        """Ask for the values that the rules of groups demand: each member in turn, until the rule holds."""
+        """Ask for the values that group rules require: each member in turn, until the rule holds."""
         manifest = self._resolver.manifest
         present = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
         for group in manifest.broken_groups(present, list(outcomes)):

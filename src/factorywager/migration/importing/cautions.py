@@ -1,4 +1,4 @@
-"""What will not work as before once a folder's secrets have moved.  `import` says it first; `check` repeats some."""
+"""Changes in behavior once a folder's secrets have moved.  `import` reports them in advance; `check` repeats some."""
 
 from __future__ import annotations
 

@@ -189,7 +189,7 @@ def _apply_declaration(
 
 
 def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[ImportCandidate]:
-    """The same; a setting that has a secret's text in it, such as a command with the password, is a secret too."""
+    """Mark a setting as a secret if it contains a secret's value, such as a command with the password."""
     secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.reason]
     plain: dict[int, list[FoundValue]] = {}
     for each in candidates:

@@ -100,7 +100,7 @@ def plan_encrypted(
     """Plan the import of decrypted files.
 
     Args:
-        profile: that of files whose name has none, if the user chose one.
+        profile: the profile for files whose name has none, if the user chose one.
         shared: the service of all projects, which no folder is recorded for.
 
     Raises:

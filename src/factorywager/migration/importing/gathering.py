@@ -35,7 +35,7 @@ class ImportInput(NamedTuple):
 
     @property
     def files(self) -> list[ImportFile]:
-        """Those whose secrets are to move."""
+        """The files whose secrets are to move."""
         return [file for _, files in self.folders for file in files if file.takes]
 
 

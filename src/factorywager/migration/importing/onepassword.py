@@ -79,7 +79,7 @@ def find_op_values(files: Sequence[ImportFile], environment: Mapping[str, str]) 
 
 
 def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_terminal: bool) -> Flow[list[OpValue]]:
-    """The same, with their real values.  Each reference is read once.
+    """Return these values with their references resolved.  Each reference is read once.
 
     Raises:
         UnavailableError: op is not installed.

@@ -99,7 +99,7 @@ class ImportContext(NamedTuple):
         top: the root of the repository, or else of the import.
         dotenv_files: see `RepositorySurvey.list_loadable_files`.
         provider: the store that comments name; ``None`` for the usual one.
-        profile: that of files without a mode, if the user chose one.
+        profile: the profile for files without a mode, if the user chose one.
         forced: the variables that move even if they then override another file.
         op_values: the values with 1Password references; the last one for a line counts.
     """

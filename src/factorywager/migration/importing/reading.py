@@ -51,7 +51,7 @@ class ImportFile(NamedTuple):
 
     @property
     def loaders(self) -> list[DotenvLoader]:
-        """Those that load it, without Docker's if there are others."""
+        """The loaders of this file, without Docker's if there are others."""
         known = [LOADERS[each.loader] for each in self.readers if each.loader in LOADERS]
         return [each for each in known if each.name != DOCKER_LOADER] or known
 

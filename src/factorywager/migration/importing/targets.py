@@ -32,8 +32,8 @@ class ImportTarget(NamedTuple):
     """One folder with a manifest, or about to get one.
 
     Attributes:
-        service: that of its entries in the default profile.
-        project: what rules the folder now, which may be the project above it.
+        service: the service of its entries in the default profile.
+        project: the project that applies to the folder now, which may be a parent's.
         file: its own manifest; ``None`` if it has none yet.
         written: the tables of that manifest.
     """
@@ -46,7 +46,7 @@ class ImportTarget(NamedTuple):
 
     @property
     def declarations(self) -> Mapping[str, Declaration]:
-        """Those that the folder has now, inherited ones included."""
+        """The folder's current declarations, including inherited ones."""
         return {} if self.project is None else self.project.manifest.declarations
 
     @property
@@ -74,7 +74,7 @@ class ServiceDefaults(NamedTuple):
 
 
 def find_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
-    """The project that rules a folder; ``None`` if there is none."""
+    """The project that applies to a folder; ``None`` if there is none."""
     if may_have_project(folder):
         with suppress(NotFoundError):
             return load_project(folder, profiles, os.environ, __version__)

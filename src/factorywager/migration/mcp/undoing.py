@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> bytes:
-    """The file's present bytes with the values that an import took out.  Agents rewrite these files as they run.
+    """The file's current bytes with the values that an import took out.  Agents rewrite these files as they run.
 
     Raises:
         ConflictError: a reference is gone, so its value would be lost.

@@ -1,6 +1,6 @@
 """Read the files of tools that hand a `.env` file to the programs they start.
 
-`list_compose_services`: the services of a compose file that read files of variables, and their `environment`.
+`list_compose_services`: the services of a compose file that read env files, and their `environment`.
 
 `find_devcontainer_edit`: the container of a devcontainer.json.
 
@@ -30,7 +30,7 @@ _FOLDER: Final = ("${workspaceFolder}/", "${workspaceRoot}/", "./")
 
 
 def list_launch_edits(document: Mapping[str, Any], file: str, before: Sequence[str]) -> Iterator[tuple[str, str]]:
-    """The configurations of a launch.json that read a file of variables, and the line that each needs.
+    """The configurations of a launch.json that read an env file, and the line that each needs.
 
     Args:
         file: as seen from the folder that is opened.
@@ -60,7 +60,7 @@ def _format_runtime_line(config: Mapping[str, Any], before: Sequence[str]) -> st
 
 
 def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Sequence[str]) -> str | None:
-    """The line that a devcontainer.json needs if its container gets a file of variables; ``None`` if it needs none.
+    """The line that a devcontainer.json needs if its container gets an env file; ``None`` if it needs none.
 
     An editor puts its own variables in the place of ``${localEnv:…}`` (containers.dev, json_reference).
 
@@ -81,8 +81,8 @@ class ComposeService(NamedTuple):
     """One service.
 
     Attributes:
-        files: its files of variables, as they are written.
-        environment: the variables that stand above those of the files.
+        files: its env files, as they are written.
+        environment: the variables that override those of the files.
         is_list: whether ``environment`` is a list; ``None`` if there is none.
     """
 
@@ -93,7 +93,7 @@ class ComposeService(NamedTuple):
 
 
 def list_compose_services(text: str, file: str) -> list[ComposeService]:
-    """The services of a compose file that read files of variables.
+    """The services of a compose file that read env files.
 
     Raises:
         CorruptError: the file is invalid YAML.

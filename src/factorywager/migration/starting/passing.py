@@ -22,9 +22,9 @@ class PassThroughLine(NamedTuple):
 
 
 def _check_turbo(text: str, variables: Sequence[str]) -> PassThroughLine | None:
-    """Turborepo from 2.0 on; before, its file had a ``pipeline``, and its tasks every variable.
+    """Check a turbo.json of version 2.0 or later; older ones have a ``pipeline``, and pass on every variable.
 
-    The file of a package, which extends another, cannot name them.
+    A package's file, which extends another, cannot list the variables.
     """
     document = json.loads(blank_comments(text))
     if not isinstance(document, dict) or "tasks" not in document or "extends" in document:

@@ -188,7 +188,7 @@ class DotenvLayout:
         return layout
 
     def locate(self, relative: str) -> str:
-        """The absolute path of one that the table lists."""
+        """Return the absolute path for a relative one from the table."""
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
     def find_primary_file(self, name: str) -> DotenvFile | None:
@@ -201,7 +201,7 @@ class DotenvLayout:
         return self._primary_files.get(name)
 
     def find_line(self, name: str) -> DotenvLine | None:
-        """The variable's line in that file."""
+        """Return the variable's line in its primary file; see `find_primary_file`."""
         home = self.find_primary_file(name)
         return None if home is None else home.lines[name]
 

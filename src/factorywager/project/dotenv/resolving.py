@@ -144,7 +144,7 @@ class DotenvSources:
         return unset | self.resolve_from_caller(decided)
 
     def relax_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
-        """Make the missing variables optional that a program can do without."""
+        """Mark missing variables as optional if a program can do without them."""
         for name, each in outcomes.items():
             if each.status is ValueStatus.MISSING_REQUIRED and (why := self.explain_absence(name)) is not None:
                 outcomes[name] = each._replace(status=ValueStatus.MISSING_OPTIONAL, problem=why)

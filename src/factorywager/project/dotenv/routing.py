@@ -62,7 +62,7 @@ class VariableRouter:
         return is_loaded_in(file.path, layout.table.directory, self.modes)
 
     def allows_plain(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
-        """Whether to set the variable itself; the caller has not.
+        """Return whether to set the variable directly, given that the caller has not set it.
 
         Args:
             is_stored: whether the value is from the store, and not from the variable's line.
@@ -213,7 +213,9 @@ class VariableRouter:
         return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
 
     def _allows_override(self, layout: DotenvLayout, name: str, home: DotenvFile | None) -> bool:
-        """Whether to set a variable that no reference can deliver: unless the command evidently uses another value."""
+        """Return whether to set a variable that no reference can deliver. No, if the command evidently uses another
+        value.
+        """
         rivals = [file for file in layout.find_other_files(name, home) if home is None or not home.overrides(file)]
         winners = [
             file.path

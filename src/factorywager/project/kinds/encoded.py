@@ -80,7 +80,7 @@ def _parse_jwt(text: str, options: Mapping[str, Any]) -> str:
 
 
 def read_jwt_expiry(text: str) -> float | None:
-    """The end of a JSON web token, in seconds since 1970; ``None`` if it has none."""
+    """Return a JWT's expiry time in seconds since 1970, or ``None`` if it has none."""
     import json
 
     claims = json.loads(_decode_base64(text.split(".")[1], "-_", ""))

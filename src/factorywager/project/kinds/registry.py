@@ -53,7 +53,7 @@ class DeclaredType(NamedTuple):
         """Convert a text to Python.
 
         Raises:
-            InvalidError: it is not of this type.
+            InvalidValueError: it is not of this type.
         """
         if text != text.strip() and self.kind.name not in ("string", "pem", "ssh-key", "json", "regex"):
             where = "start" if text != text.lstrip() else "end"
@@ -79,7 +79,7 @@ def parse_type(specification: object) -> DeclaredType:
     """The type that a manifest names.
 
     Raises:
-        SpecificationError: there is no such type, or its options are wrong.
+        TypeSpecificationError: there is no such type, or its options are wrong.
     """
     if isinstance(specification, str):
         return DeclaredType(_find_kind(specification), {})

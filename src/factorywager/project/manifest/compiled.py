@@ -213,9 +213,9 @@ class Manifest:
         return self._add_profiles(self.document["services"])
 
     def services_of(self, variable: str) -> Sequence[str]:
-        """The services that may have one declaration's entry: from the project's to that of the one that declares it.
+        """Return the services that may hold a declaration's entry, from this project's up to the declaring project's.
 
-        A part of a repository gets the entries of the repository, and no other part gets its own.
+        A subproject inherits the repository's entries, but not those of other subprojects.
         """
         return self._services_by_home[self.document["homes"].get(variable, 1) - 1].copy()
 
@@ -229,7 +229,7 @@ class Manifest:
         return self.services_of(variable)[-len(self.profiles)]
 
     def select_service(self, service: str) -> str:
-        """The selected profile's service in place of an inherited profile's; any other service as it is."""
+        """Map an inherited profile's service to the selected profile's. Any other service is returned unchanged."""
         services = self.services
         if service not in services:
             return service

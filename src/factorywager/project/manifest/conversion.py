@@ -25,10 +25,10 @@ def is_delivered_as_stored(declaration: Declaration) -> bool:
 
 
 def extract_value(declaration: Declaration, stored: bytes) -> bytes:
-    """The stored value's part, decoded.
+    """Extract the declared line and field from a stored value, and decode it.
 
     Raises:
-        InvalidError: it has no such part, or is not encoded so.
+        InvalidValueError: it has no such part, or is not encoded so.
     """
     if declaration.line is not None:
         lines = stored.splitlines()
@@ -55,7 +55,7 @@ def validate_value(declaration: Declaration, value: bytes) -> None:
     """Check a value in the form in which it is delivered.
 
     Raises:
-        InvalidError: a declaration's rule does not hold.  The error names the rule, and never a part of the value.
+        InvalidValueError: a declaration's rule does not hold.  The error names the rule, and never a part of the value.
     """
     try:
         text = value.decode()
@@ -72,7 +72,7 @@ def convert_to_python(declaration: Declaration, text: str) -> Any:
     """Convert a delivered value to Python, by the declaration's type.
 
     Raises:
-        InvalidError: as `validate_value`.
+        InvalidValueError: as `validate_value`.
     """
     size = len(text)
     if size < (declaration.min_length or 0):

@@ -58,10 +58,10 @@ class AllowedRequest(NamedTuple):
     parameter: str
 
     def matches_server(self, host: str, port: int) -> bool:
-        """Whether it is about this server.
+        """Return whether the rule applies to this server.
 
         Args:
-            host: in small letters.
+            host: in lowercase.
         """
         if self.host.startswith("*."):
             return port == self.port and host.partition(".")[2] == self.host[2:]
@@ -99,7 +99,7 @@ def parse_request_rule(text: str) -> AllowedRequest:
     """Read a rule.
 
     Raises:
-        InvalidError: it has another form.  The error does not repeat the text, which may be a value.
+        InvalidValueError: it has another form.  The error does not repeat the text, which may be a value.
     """
     if re.match("https?://", text, re.IGNORECASE):
         raise InvalidValueError("must not be a URL: remove https:// and any trailing /")
@@ -124,7 +124,7 @@ def parse_host(text: str) -> AllowedRequest:
     """Read a rule that names a server alone.  ``[::1]`` stands for ``localhost``.
 
     Raises:
-        InvalidError: it has another form, or more parts.
+        InvalidValueError: it has another form, or more parts.
     """
     request = parse_request_rule(re.sub(r"\A\[::1\](?=:|\Z)", "localhost", text))
     if request.methods or request.path or request.parameter:

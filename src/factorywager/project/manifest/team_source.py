@@ -23,7 +23,7 @@ def add_team_source(text: str, below: Sequence[str] = ()) -> str:
         below: the tables above the project's own: those of ``pyproject.toml``.
 
     Raises:
-        UnwritableError: nothing can be added to the file as it is written.
+        UneditableManifestError: nothing can be added to the file as it is written.
     """
     import tomllib
 
@@ -58,6 +58,6 @@ def _append_team_source(text: str, path: tuple[str, ...]) -> str:
     ends = [leaf.end for leaf in TomlWalk(text).leaves() if leaf.path[: len(path)] == path]
     if not ends:
         return text
-    closed = re.compile(r"\s*\}|").match(text, ends[-1])  # of a link that is a table
+    closed = re.compile(r"\s*\}|").match(text, ends[-1])  # of a chain item that is a table
     at = closed.end() if closed else ends[-1]
     return f"{text[:at]}, {format_toml_value(TEAM_SOURCE)}{text[at:]}"

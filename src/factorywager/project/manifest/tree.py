@@ -93,7 +93,7 @@ def _locate_offset(file: str, begins: list[int], at: int) -> FilePlace:
 
 
 def _stringify_dates(value: Any) -> Any:
-    """The same with a text for each date, so that it can be kept as JSON, and users need not quote dates."""
+    """Replace each date with a string, so that the result can be stored as JSON and users need not quote dates."""
     from datetime import date, time
 
     if isinstance(value, dict):

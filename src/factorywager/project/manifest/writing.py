@@ -15,7 +15,7 @@ from typing import Any, Final
 from ...formats.toml_text import TomlWalk
 from ...formats.toml_writing import format_toml_key, format_toml_value, write_document
 
-_REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, behind an item of a list
+_REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, after an item of a list
 _EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
 _MAX_ATTEMPTS: Final = 20  # places at which a list may end; each try parses the whole file
 _CANNOT_EDIT: Final = "cannot edit the file automatically because of the way it is formatted"
@@ -53,7 +53,7 @@ def add_declarations(
         compact: whether to begin that table if the file has none.
 
     Raises:
-        UnwritableError: its declarations have a form to which nothing can be added, such as a single line.
+        UneditableManifestError: its declarations have a form to which nothing can be added, such as a single line.
     """
     import tomllib
 
@@ -80,7 +80,7 @@ def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> s
     """The text of a file without one of its declarations, also in ``[dotenv]``. Comments around it stay.
 
     Raises:
-        UnwritableError: the declaration shares a line with others, or is spread over the file.
+        UneditableManifestError: the declaration shares a line with others, or is spread over the file.
     """
     import tomllib
 
@@ -111,7 +111,7 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
     """The text of a file in which a table has these keys, each a list or a boolean; it gets the table if need be.
 
     Raises:
-        UnwritableError: the table has a form that cannot be changed.
+        UneditableManifestError: the table has a form that cannot be changed.
     """
     import tomllib
 
@@ -137,7 +137,7 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
 
 
 def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator[str]:
-    """The text with another value of a key, for each place at which the old one may end."""
+    """Yield the text with a key's value replaced, once for each position at which the old value may end."""
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
@@ -162,7 +162,7 @@ def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str
     """Return the text with a key added to an existing table.
 
     Raises:
-        UnwritableError: the table has a form to which nothing can be added.
+        UneditableManifestError: the table has a form to which nothing can be added.
     """
     import tomllib
 
@@ -174,7 +174,7 @@ def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str
     line = f"{format_toml_key(name)} = {format_toml_value(new_value)}"
     walk = TomlWalk(plain)
     ends = [leaf.end for leaf in walk.leaves() if leaf.path[: len(table)] == table][::-1]
-    # The key belongs behind the table's last one.  Not each end of a value is the end of a key, so the result decides.
+    # The key belongs after the table's last one.  Not each end of a value is the end of a key, so the result decides.
     tries = [(plain.find("\n", at) + 1 or len(plain), f"{line}\n") for at in (*ends, walk.keys[table])]
     tries += [(at, f", {line}") for at in ends[:1]]
     if (empty := _EMPTY.match(plain, walk.keys[table])) is not None:
@@ -190,7 +190,7 @@ def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     """Return the text with a string appended to an existing array.
 
     Raises:
-        UnwritableError: the list has a form to which nothing can be added.
+        UneditableManifestError: the list has a form to which nothing can be added.
     """
     import tomllib
 
@@ -225,7 +225,7 @@ def verify_edit(edited: str, expected: Mapping[str, Any], before: str) -> str:
     """Parse the edited text to verify it, and return it with the original's newlines.
 
     Raises:
-        UnwritableError: it does not have the expected values.
+        UneditableManifestError: it does not have the expected values.
     """
     import tomllib
 

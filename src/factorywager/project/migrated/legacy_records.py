@@ -28,7 +28,7 @@ _STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.
 class MigrationRecords:
     """A view of the records' vault in which legacy records appear converted.
 
-    Each record is looked for under its earlier name first: another process may convert it at this moment.
+    Each record is looked for under its legacy name first: another process may convert it at this moment.
     """
 
     def __init__(self, vault: VaultStore) -> None:

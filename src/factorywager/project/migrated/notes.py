@@ -28,7 +28,7 @@ class EntryNote(NamedTuple):
         name: the entry to which it goes.
         state: `MigrationStep.state` when the migration began.
         hash: the value's fingerprint.
-        expires: the end of the value that the entry had before (ISO 8601).
+        expires: the expiry of the entry's previous value (ISO 8601).
     """
 
     key: str

@@ -256,7 +256,7 @@ class DeclarationDrafts:
     def _infer_required(self, draft: VariableDraft) -> list[str] | bool | None:
         """Infer ``required`` from the dotenv files: a list of profiles, ``False``, or ``None`` if unknown.
 
-        Programs run with the file of values that they have: what it lacks, they can do without.
+        A variable that is missing from the file that the program runs with is evidently not required.
         """
         if draft.is_replaced and not draft.files_with_value and draft.entry is None and not draft.is_declared_elsewhere:
             return False
@@ -307,7 +307,7 @@ def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[st
 
 
 def _is_secret(name: str, draft: VariableDraft, kind: Any) -> bool:
-    """Whether the value is masked: in doubt it is."""
+    """Return whether the value should be masked. When in doubt, it is."""
     if is_public_name(name):
         return False
     if draft.is_secret or draft.entry is not None:
@@ -318,7 +318,7 @@ def _is_secret(name: str, draft: VariableDraft, kind: Any) -> bool:
     return _URL.search(name) is not None or classify_name(name, "") is not False
 
 
-_WITH_PASSWORD: Final = re.compile(r"://[^\s/?#@]*:[^\s/?#@]+@")  # of which an example shows that there is one
+_WITH_PASSWORD: Final = re.compile(r"://[^\s/?#@]*:[^\s/?#@]+@")  # a URL with a password, even if only an example's
 _NON_SECRET_TYPES: Final = (
     "bool",
     "port",

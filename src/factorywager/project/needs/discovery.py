@@ -111,7 +111,7 @@ def _add_file(
 def _add_direnv_script(
     drafts: DeclarationDrafts, path: str, deadline: Deadline, on_skip: Callable[[str, FactoryWagerError], None]
 ) -> Flow[None]:
-    """Take the variables that direnv's script sets and reads, then those of the files that it loads."""
+    """Add the variables that direnv's script sets and reads, then those of the files that it loads."""
     waiting, seen = [path], set()
     while waiting:
         file = waiting.pop(0)
@@ -143,7 +143,9 @@ def _add_foreign_manifest(
     deadline: Deadline,
     on_skip: Callable[[str, FactoryWagerError], None],
 ) -> Flow[None]:
-    """Take the variables of a tool's manifest, then those of the manifests that it includes, which count less."""
+    """Add the variables of a tool's manifest, then those of the manifests that it includes, which have lower
+    precedence.
+    """
     foreign_format, waiting, seen = _FOREIGN_FORMATS[name], [foreign_manifests.IncludedFile(path)], set()
     while waiting:
         included = waiting.pop(0)

@@ -52,7 +52,7 @@ class ForeignDeclaration(NamedTuple):
 
 
 def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
-    """``[profiles.NAME]`` tables, of which ``default`` holds below the others (secretspec.dev, "Declarative")."""
+    """``[profiles.NAME]`` tables, of which ``default`` is the base of the others (secretspec.dev, "Declarative")."""
     tree = _parse_toml(raw, file)
     profiles = {
         name: _read_profile(_select_tables(table))

@@ -22,8 +22,8 @@ class ChainLookup:
         place: the place that has it, or that failed.
         source: the source that has it, or that failed.
         failure: the error that ended the search.
-        tried: the links that had no value.
-        warnings: failures that did not end the search, because their links allow that.
+        tried: the sources that had no value.
+        warnings: failures that did not end the search, because their chain items allow that.
     """
 
     def __init__(self, declaration: Declaration) -> None:
@@ -41,7 +41,7 @@ class ChainLookup:
         return self.value is not None or self.failure is not None or not self.links
 
     def apply_answer(self, source: Source, answer: SourceAnswer) -> None:
-        """Take the answer of the first link."""
+        """Take the answer of the next source in the chain."""
         link, name = self.links.pop(0), self.declaration.variable
         place = source.place(self.declaration)
         failure = answer.failures.get(name)
@@ -99,7 +99,7 @@ class ChainSearch:
         return walks
 
     def _advance(self, walks: Sequence[ChainLookup]) -> dict[str, list[Declaration]]:
-        """Continue every walk as far as the answers allow; returns the sources that have to answer next."""
+        """Continue every lookup as far as the answers allow; returns the sources that have to answer next."""
         pending: dict[str, list[Declaration]] = {}
         for walk in walks:
             while not walk.is_finished:

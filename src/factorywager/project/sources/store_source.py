@@ -71,7 +71,7 @@ class StoreSource:
         return self._manifest.list_refs(declaration, self.name, self._service)
 
     def list_usual_refs(self, declaration: Declaration) -> list[Ref]:
-        """The same, without the entries that are named after the variable."""
+        """Like `list_refs`, without the entries that are named after the variable."""
         return [Ref(service, self._entry(declaration)) for service in self._services(declaration)]
 
     def choose_new_ref(self, declaration: Declaration) -> Flow[Ref]:
@@ -79,10 +79,10 @@ class StoreSource:
         return self._name_new(self._service or self._manifest.find_home_service(declaration.variable), declaration)
 
     def choose_replacement_ref(self, declaration: Declaration) -> Flow[Ref]:
-        """The entry for a value that replaces the present one.
+        """Return the entry for a value that replaces the current one.
 
-        It belongs to the same project, as the present value would hide it otherwise, and to these profiles, as others
-        would get it, too.
+        It is in the same project, or the current value would hide it, and in the selected profile, or other profiles
+        would get it too.
         """
         from ...stores.spelling import ignores_case
         from ..legacy_names import has_other_spelling

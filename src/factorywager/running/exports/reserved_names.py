@@ -36,7 +36,7 @@ _FISH: Final = _words(
 )
 _NUSHELL: Final = _words("PWD FILE_PWD CURRENT_FILE ENV_CONVERSIONS config")
 
-# The runner refuses the first (actions/runner, `SetEnvFileCommand`), and sets the others again before each step
+# The runner rejects the first (actions/runner, `SetEnvFileCommand`), and sets the others again before each step
 # (`GitHubContext`, `RunnerContext`).
 _GITHUB: Final = _words(
     "NODE_OPTIONS RUNNER_ARCH RUNNER_DEBUG RUNNER_ENVIRONMENT RUNNER_NAME RUNNER_OS RUNNER_TEMP RUNNER_TOOL_CACHE "

@@ -39,10 +39,10 @@ class AwsConfig(NamedTuple):
     services: Mapping[str, Any]
 
     def endpoint(self, service: str, environment: Mapping[str, str]) -> str | None:
-        """The endpoint of a service that is set; ``None`` for the region's own.
+        """Return the configured endpoint of a service, or ``None`` to use the regional default.
 
         Args:
-            service: as variables and sections name it, in small letters: ``secrets_manager``.
+            service: its lowercase name in variables and config sections, such as ``secrets_manager``.
         """
         if self.is_enabled("ignore_configured_endpoint_urls", environment):
             return None
@@ -102,7 +102,7 @@ def build_regional_host(service: str, region: str, *, fips: bool = False, dualst
 
 
 def find_global_endpoint(service: str, region: str, *, fips: bool = False) -> tuple[str, str]:
-    """The host that knows the users of a region's partition, and the region that requests to it are signed for.
+    """Return the IAM or STS host for a region's partition, and the region to sign its requests for.
 
     Args:
         service: ``iam`` or ``sts``.
@@ -118,7 +118,7 @@ def _find_partition(region: str) -> list[str]:
 
 
 def _parse_nested(value: str) -> Any:
-    """A member that has members itself, on lines of their own."""
+    """Parse a setting whose value is a block of ``key = value`` lines. Other values are returned unchanged."""
     if not value.startswith("\n"):
         return value
     pairs = (line.partition("=") for line in value.split("\n") if "=" in line)

@@ -13,10 +13,10 @@ from .session import AwsSession
 
 
 def examine(session: AwsSession, profile: str, action: str, terms: Terms) -> Flow[list[Diagnosis]]:
-    """Findings about the credentials and the service; none if nothing here is about AWS.
+    """Check the credentials and the service. Returns nothing if AWS is not configured.
 
     Args:
-        action: lists what there is.
+        action: the service's list action, which is used as a test request.
     """
     if not profile and not any(name in os.environ for name in ("AWS_ACCESS_KEY_ID", "AWS_PROFILE")):
         return []

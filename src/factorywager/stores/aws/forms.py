@@ -15,7 +15,7 @@ from ..rest import RestResponse
 from .identity import AwsAccess
 
 _VERSIONS: Final = {"iam": "2010-05-08", "sts": "2011-06-15"}
-# AWS has done nothing, and its client asks again (botocore, _retry.json)
+# The request was not applied, so it is safe to retry (botocore, _retry.json)
 _THROTTLING_ERRORS: Final = ("Throttling", "ThrottlingException", "RequestLimitExceeded", "TooManyRequestsException")
 
 
@@ -33,14 +33,14 @@ class FormClient:
     def ask(
         self, access: AwsAccess, parameters: Mapping[str, str], deadline: Deadline, *, repeats: bool
     ) -> Flow[RestResponse]:
-        """The final answer to a request; its body has the ``text``, and the time at AWS as ``now``.
+        """Send a request with retries. The response's body has the XML as ``text``, and AWS's time as ``now``.
 
         Args:
             parameters: the action and its parameters.
-            repeats: whether the request may be done twice.  If not, it is sent again only if AWS is too busy for it.
+            repeats: whether the request is idempotent. If not, it is retried only after throttling.
 
         Raises:
-            DeadlineError: AWS did not serve in time.
+            DeadlineError: AWS did not respond in time.
             UnavailableError: it cannot be reached.
         """
         body = urlencode({**parameters, "Version": _VERSIONS[access.service]}).encode()

@@ -109,7 +109,7 @@ class AwsIdentity:
         return True
 
     def where(self) -> str | None:
-        """See `abilities.Remote`: whose secrets, and in which region."""
+        """See `abilities.Remote`: the profile or access key, the region and the endpoint."""
         profile = self._profile or os.environ.get("AWS_PROFILE")
         who = profile or os.environ.get("AWS_ACCESS_KEY_ID")
         endpoint = _EMPTY_CONFIG.endpoint(self._service.section, os.environ)
@@ -125,7 +125,7 @@ class AwsIdentity:
         return (yield from self._cached_login.get(terms))
 
     def build_access_for_key(self, key: StoredKey) -> AwsAccess:
-        """The access with this key, for its own region or the one that is set.
+        """Build an `AwsAccess` for a stored key, in the key's region or else the configured one.
 
         Raises:
             UnavailableError, ArgumentValueError: see `access`.

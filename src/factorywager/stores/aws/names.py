@@ -25,7 +25,7 @@ _UNSAFE_IN_NAME: Final = re.compile(r"[^A-Za-z0-9_+=.@-]|=(?=[0-9A-F]{2})")
 
 
 def encode_folder(service: str) -> str:
-    """The beginning of the names of a service's secrets, and of those of services below it."""
+    """Return the name prefix of a service's secrets, which nested services share."""
     return "" if service == ROOT_SERVICE else f"{_UNSAFE_IN_SERVICE.sub(_escape, service)}/"
 
 
@@ -35,9 +35,7 @@ def encode_secret_name(ref: Ref) -> str:
 
 
 def list_name_spellings(ref: Ref) -> tuple[str, ...]:
-    """The names that the secret can have: one with ``!``, which a service of AWS has given, and
-    `encode_secret_name`'s.
-    """
+    """Return the names that the secret may have: with a literal ``!`` if AWS created it, and fully escaped."""
     own = encode_secret_name(ref)
     return (own.replace(_ESCAPED_BANG, "!"), own) if "!" in ref.service + ref.name else (own,)
 
@@ -49,9 +47,7 @@ def list_prefix_spellings(service: str) -> tuple[str, ...]:
 
 
 def decode_ref(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` if `list_name_spellings` gives no entry that name, so that it
-    cannot be asked for.
-    """
+    """Return the `Ref` for a secret's name, or ``None`` if `list_name_spellings` never produces that name."""
     folder, slash, name = secret.rpartition("/")
     try:
         ref = Ref(_unescape(folder) if slash else ROOT_SERVICE, _unescape(name))

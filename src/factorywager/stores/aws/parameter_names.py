@@ -49,12 +49,12 @@ def is_valid_name(parameter: str) -> bool:
 
 
 def has_reference(value: str) -> bool:
-    """Whether a parameter cannot have this value, because it would stand for another one's."""
+    """Return whether a value contains ``{{…}}``, which Parameter Store treats as a reference."""
     return _REFERENCE.search(value) is not None
 
 
 def decode_ref(parameter: str) -> Ref | None:
-    """The entry that a parameter is; ``None`` if `encode_parameter_name` gives no entry that name."""
+    """Return the `Ref` for a parameter's name, or ``None`` if `encode_parameter_name` never produces it."""
     folder, slash, name = parameter.removeprefix("/").rpartition("/")
     try:
         ref = Ref(_unescape(folder) if slash else ROOT_SERVICE, _unescape(name))
@@ -68,7 +68,7 @@ def _escape(text: str) -> str:
 
 
 def _escape_reserved_prefix(text: str) -> str:
-    """Without a beginning that AWS keeps for itself."""
+    """Escape a leading ``aws`` or ``ssm``, which AWS reserves."""
     return _RESERVED_PREFIX.sub(_escape_match, text)
 
 

@@ -189,13 +189,12 @@ class ParameterStore(RestoreByRewriteMixin):
         return _extract_value(answer.body.get("Parameter")) if answer.ok else None
 
     def _put(self, ref: Ref, value: Secret, replacing: bool, terms: Terms) -> Flow[RestResponse]:
-        """Store a value; the answer shows whether that was done, or that there is such a parameter.
+        """Write a value. The response is not ``ok`` if the parameter exists and ``replacing`` is false.
 
         Raises:
-            ArgumentValueError: a parameter's name cannot be so long, or have so many levels, or AWS would refuse the
-                value.
-            AccessDeniedError: the key of the present value cannot be found out, and the new one would have another.
-            TooLongError: its value cannot.
+            ArgumentValueError: the name is too long or has too many levels, or AWS would reject the value.
+            AccessDeniedError: the current KMS key cannot be looked up, so the write would change it.
+            TooLongError: the value is too long.
         """
         self.check_limits(ref, value)
         name = encode_parameter_name(ref)
@@ -228,7 +227,7 @@ class ParameterStore(RestoreByRewriteMixin):
             more = {"NextToken": answer.body["NextToken"]}
 
     def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        """The service's answer, also if there is no such parameter, or already one."""
+        """Send a request. Raises for every error except "not found" and "already exists"."""
         answer = yield from self._session.ask(action, members, terms)
         if answer.ok or answer.kind in _ABSENT or answer.kind == _ALREADY_EXISTS:
             return answer

@@ -65,7 +65,7 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
 
 
 def is_absent(answer: RestResponse) -> bool:
-    """Whether there is no such secret, or none any more: one that is deleted can be restored for some days."""
+    """Return whether the secret does not exist, or is scheduled for deletion."""
     return answer.kind == "ResourceNotFoundException" or is_deleted(answer)
 
 

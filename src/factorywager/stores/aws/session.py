@@ -18,7 +18,7 @@ from .translate import STORE, translate
 
 _MAX_RESPONSE_SIZE: Final = (
     16 << 20
-)  # bytes of an answer: twenty values of 64 KiB, each of whose bytes JSON may write as six
+)  # bytes of a response: twenty values of 64 KiB, each of whose bytes JSON may write as six
 
 
 class AwsSession:
@@ -42,7 +42,7 @@ class AwsSession:
         self._rest.close()
 
     def ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        """The answer to a request, which is final.
+        """Send a request with retries, and return the final response.
 
         Args:
             action: as policies name it: ``GetSecretValue``.
@@ -50,7 +50,7 @@ class AwsSession:
         Raises:
             AuthenticationError: there are no credentials, or AWS does not know them.
             UnavailableError: the service cannot be reached.
-            DeadlineError: it did not serve in time.
+            DeadlineError: it did not respond in time.
         """
         target = f"{self._service.target}.{action}"
         access = yield from self.identity.access(terms)
@@ -61,7 +61,7 @@ class AwsSession:
         return answer
 
     def error(self, answer: RestResponse, action: str) -> StoreError:
-        """The error for an answer that is final and did not do what was asked."""
+        """Return the error for a failed response."""
         error = translate(answer, f"{self._service.name}:{action}")
         error.store = self._store
         return error

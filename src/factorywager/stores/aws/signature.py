@@ -33,14 +33,13 @@ class AwsCredentials(NamedTuple):
 def sign_headers(
     service: str, action: str | None, body: bytes, login: AwsCredentials, region: str, host: str, now: datetime
 ) -> Mapping[str, str]:
-    """The headers of a POST to ``/``.
+    """Return the signed headers for a POST to ``/``.
 
     Args:
-        service: as signatures name it: ``secretsmanager``.
-        action: with the version of the interface: ``secretsmanager.GetSecretValue``; ``None`` for an older service,
-            whose requests are forms.
-        host: with the port, unless it is the scheme's own.
-        now: in UTC; the service refuses a request that is five minutes old.
+        service: the signing name, such as ``secretsmanager``.
+        action: the ``X-Amz-Target``, such as ``secretsmanager.GetSecretValue``; ``None`` for a form-encoded request.
+        host: includes the port, unless it is the scheme's default.
+        now: in UTC. AWS rejects a request that is five minutes old.
     """
     moment = now.strftime("%Y%m%dT%H%M%SZ")
     kind = FORM if action is None else "application/x-amz-json-1.1"
@@ -58,13 +57,13 @@ def sign_headers(
 
 
 def build_canonical_request(method: str, path: str, query: str, headers: Mapping[str, str], payload: str) -> str:
-    """The text of a request that a signature is for ("canonical request").
+    """Build the canonical request, which is the text that is signed.
 
     Args:
-        path: as `canonicalize_path` has it, except for S3.
-        query: as the URL has it.
-        headers: those that are signed, in the order of their names, which have small letters.
-        payload: the hash of the body, or what the header X-Amz-Content-SHA256 has in its place.
+        path: the result of `canonicalize_path`, except for S3.
+        query: as it appears in the URL.
+        headers: the signed headers, with lowercase names, sorted.
+        payload: the hash of the body, or the placeholder in the X-Amz-Content-SHA256 header.
     """
     pairs = sorted(pair.partition("=")[::2] for pair in query.split("&")) if query else []
     lines = "".join(f"{name}:{value}\n" for name, value in headers.items())

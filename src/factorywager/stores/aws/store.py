@@ -87,7 +87,7 @@ class AwsStore(ConcurrentBulkMixin):
         return None
 
     def _ensure_fresh(self, ref: Ref, secret: str, answer: RestResponse, terms: Terms) -> Flow[RestResponse]:
-        """Return ``answer``, or the version that this process wrote if AWS is still serving an older one."""
+        """Return ``response``, or the version that this process wrote if AWS is still serving an older one."""
         written = self._latest.get(ref)
         if written in (None, answer.body.get("VersionId")) or is_deleted(answer):
             return answer
@@ -244,17 +244,17 @@ class AwsStore(ConcurrentBulkMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        """The service's answer, also if there is no such secret."""
+        """Send a request. Raises for every error except "not found"."""
         answer = yield from self._session.ask(action, members, terms)
         if answer.ok or is_absent(answer):
             return answer
         raise self._session.error(answer, action)
 
     def _find_name(self, ref: Ref, terms: Terms) -> Flow[str | None]:
-        """The name of an entry's secret, which need not be there; ``None`` if none can be."""
+        """Return the AWS name for an entry, whether or not it exists; ``None`` if the name would be too long."""
         own = encode_secret_name(ref)
         for secret in list_name_spellings(ref):
-            if secret != own and len(secret) <= MAX_NAME_LENGTH:  # AWS may have given it
+            if secret != own and len(secret) <= MAX_NAME_LENGTH:  # AWS may have created it with this name
                 answer = yield from self._session.ask("DescribeSecret", {"SecretId": secret}, terms)
                 if answer.ok:
                     return secret
@@ -276,7 +276,7 @@ class AwsStore(ConcurrentBulkMixin):
         written = self._latest.get(ref)
         if written is not None and _find_current_version(answer.body) != written and "DeletedDate" not in answer.body:
             own = yield from self._session.ask("GetSecretValue", {"SecretId": secret, "VersionId": written}, terms)
-            if own.ok and _CURRENT in own.body.get("VersionStages", ()):  # AWS has not got to it
+            if own.ok and _CURRENT in own.body.get("VersionStages", ()):  # the description is stale
                 return {**answer.body, "VersionIdsToStages": {written: [_CURRENT]}}
         return None if _find_current_version(answer.body) is None or "DeletedDate" in answer.body else answer.body
 
@@ -308,7 +308,7 @@ class AwsStore(ConcurrentBulkMixin):
         return found
 
     def _create_secret(self, secret: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        """Make a secret; the answer shows whether that was done, or that its name is taken."""
+        """Create a secret. The response is not ``ok`` if its name is taken."""
         answer = yield from self._session.ask("CreateSecret", {"Name": secret, **members}, terms)
         if answer.ok or is_deleted(answer) or answer.kind == "ResourceExistsException":
             return answer
@@ -316,7 +316,7 @@ class AwsStore(ConcurrentBulkMixin):
 
 
 def _build_value_fields(value: Secret) -> dict[str, str]:
-    """A value as a request has it, with a number by which the service knows the write again.
+    """Return the request fields for a value, including an idempotency token.
 
     Raises:
         TooLongError: it is longer than a secret can be.
@@ -329,7 +329,7 @@ def _build_value_fields(value: Secret) -> dict[str, str]:
 
 
 def _find_current_version(entry: Mapping[str, Any]) -> str | None:
-    """The version that is the value of a secret, as it is described alone or in a list."""
+    """Return the AWSCURRENT version in a DescribeSecret response or a ListSecrets item."""
     versions = entry.get("VersionIdsToStages") or entry.get("SecretVersionsToStages") or {}
     return next((version for version, stages in versions.items() if _CURRENT in stages), None)
 

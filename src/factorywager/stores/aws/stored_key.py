@@ -76,7 +76,7 @@ def parse_stored_key(value: Secret) -> StoredKey:
 
 
 def parse_credential_fields(text: str) -> dict[str, str]:
-    """What a text has of a credential, by the names that ``aws configure export-credentials`` prints."""
+    """Parse the credential fields in a text, keyed as ``aws configure export-credentials`` prints them."""
     return dict(_parse_pairs(text))
 
 

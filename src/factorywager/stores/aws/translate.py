@@ -22,10 +22,10 @@ _DENIED: Final = frozenset({"AccessDeniedException", "AccessDenied", "Authorizat
 
 
 def translate(answer: RestResponse, action: str) -> StoreError:
-    """The error for an answer that is final and did not do what was asked.
+    """Return the error for a failed response.
 
     Args:
-        action: what was asked, as policies name it: ``secretsmanager:GetSecretValue``.
+        action: the IAM action, such as ``secretsmanager:GetSecretValue``.
     """
     error = answer.failure or _make_error(answer, action)
     error.store = STORE

@@ -51,7 +51,7 @@ class AzureIdentity:
         return BearerAccess((yield from self._login.token(resource, terms)).token, url)
 
     def _find_resource(self, url: str, terms: Terms) -> Flow[str]:
-        """The resource that the token is for: outside of the public cloud, the vault's own refusal names it."""
+        """Return the resource to request a token for. Outside the public cloud, the vault's challenge names it."""
         if url.removesuffix(":443").endswith(PUBLIC_CLOUD_RESOURCE.removeprefix("https://")):
             return PUBLIC_CLOUD_RESOURCE
 

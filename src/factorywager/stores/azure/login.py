@@ -144,7 +144,7 @@ class AzureLogin:
 
 
 def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
-    """Unlike services, the login names an error by a text, beside which its codes are."""
+    """Parse a login response. Unlike Azure's services, it has ``error`` as a string, next to ``error_codes``."""
     answer = RestResponse.parse(200, raw)
     kind = answer.kind if status < 400 else str(answer.body.get("error") or status)
     return answer._replace(status=status, kind=kind)

@@ -34,14 +34,14 @@ def encode_secret_name(ref: Ref) -> str:
 
 
 def build_tags(ref: Ref) -> dict[str, str] | None:
-    """The tags that go with it; ``None`` if the entry's names are too long for them."""
+    """Return the tags that record an entry's service and name, or ``None`` if they are too long for tags."""
     if max(map(len, ref)) > _MAX_TAG_LENGTH:
         return None
     return {} if encode_secret_name(ref) == ref.name else {_SERVICE: ref.service, _NAME: ref.name}
 
 
 def decode_ref(secret: Mapping[str, Any]) -> Ref | None:
-    """The entry that a secret is, as the service describes it; ``None`` if its tags are not those of its name."""
+    """Return the `Ref` for a secret's description, or ``None`` if its tags do not match its name."""
     own = secret["id"].partition("/secrets/")[2].partition("/")[0]
     tags = secret.get("tags") or {}
     ref = Ref(tags.get(_SERVICE) or ROOT_SERVICE, tags.get(_NAME) or own)

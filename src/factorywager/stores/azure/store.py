@@ -163,9 +163,9 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _read_properties(self, ref: Ref, terms: Terms) -> Flow[dict[str, Any]]:
-        """The properties of the present version besides its value, which a new version would lack.
+        """Read the current version's tags, content type and dates, which a new version would otherwise lose.
 
-        An identity that may write and not read keeps nothing: it sees nothing.
+        The result is empty if the identity may write but not read.
         """
         answer = yield from self._api.ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         found = answer.body
@@ -203,7 +203,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return found
 
     def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
-        """The vault's answer, also if there is no such secret, or a deleted one has its name."""
+        """Send a request. Raises for every error except "not found" and a conflict with a soft-deleted secret."""
         answer = yield from self._api.ask(method, path, terms, body)
         if answer.ok or is_absent(answer) or is_deleted(answer):
             return answer

@@ -37,7 +37,7 @@ def _read_error_code(error: Mapping[str, Any]) -> object:
 
 
 def parse_resource(challenge: str, vault: str) -> str:
-    """The resource that a vault wants a token for, as the header ``WWW-Authenticate`` of its refusal names it.
+    """Return the token resource that a vault names in its ``WWW-Authenticate`` header.
 
     It has to be one of Microsoft's clouds for Key Vaults, or a domain that the vault is in: no other server gets a
     token for further resources of the user.

@@ -51,7 +51,7 @@ class StoreCommands(NamedTuple):
 
     @property
     def knows_services(self) -> bool:
-        """Whether services tell its entries apart; if not, each service has all of them."""
+        """Whether entry names include the service. If not, every service has the same entries."""
         return "{service}" in self.entry
 
     def format_entry(self, ref: Ref) -> str | None:
@@ -71,7 +71,7 @@ class StoreCommands(NamedTuple):
         return None if ref is None or self.format_entry(ref) is None else ref
 
     def argv(self, command: Sequence[str], ref: Ref, entry: str) -> Sequence[str]:
-        """The words of a command about an entry."""
+        """Fill in a command's placeholders for an entry."""
         return [_fill_template(word, {"entry": entry, "service": ref.service, "name": ref.name}) for word in command]
 
 
@@ -120,7 +120,7 @@ def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
 
 
 def _match_template(template: str, text: str, service: str) -> Ref | None:
-    """The entry that a text names in the form of a template."""
+    """Parse a text as a template, and return the `Ref` in it, or ``None`` if it does not match."""
     pattern = re.escape(template).replace(r"\{service\}", "(?P<service>.+)").replace(r"\{name\}", "(?P<name>.+)")
     found = re.fullmatch(pattern, text)
     if found is None:

@@ -42,7 +42,7 @@ class CommandStore:
         drawn = None if done is None else _is_folder_tree(done.output, entry)
         if drawn is not None and not (yield from self._is_listed(ref, terms, unless=not drawn)):
             return None  # `pass show` prints what is in a folder
-        # a line, as programs print it; what `set` has written ends with such a line end too
+        # strip the trailing newline, which programs print and `set` also writes
         return None if done is None else Secret(done.output[slice(*find_value_span(done.output, len(done.output)))])
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
@@ -67,7 +67,7 @@ class CommandStore:
         """Nothing stays open."""
 
     def _is_listed(self, ref: Ref, terms: Terms, *, unless: bool) -> Flow[bool]:
-        """Whether the program lists an entry; ``unless`` if it cannot list any."""
+        """Return whether the program lists an entry, or ``unless`` if it has no ``list`` command."""
         if self._commands.list is None:
             return unless
         lines = yield from self._read_list(terms)
@@ -105,7 +105,7 @@ class CommandStore:
 
 
 def _is_folder_tree(output: bytes, entry: str) -> bool | None:
-    """Whether a program has drawn the tree of a folder; ``False`` if it may have, and ``None`` for any other value."""
+    """Return ``True`` if the output is a folder's tree listing, ``False`` if it might be, and ``None`` if not."""
     first, _, rest = _COLOUR.sub(b"", output).partition(b"\n")
     if rest:
         return True if _BRANCH.match(rest) else None

@@ -41,7 +41,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return self._read(ref, "", terms)
 
     def _read(self, ref: Ref, query: str, terms: Terms) -> Flow[Secret | None]:
-        """``None`` for a variable that is there without such a value; one that cannot be seen is an error."""
+        """Return ``None`` if the variable exists but has no such value. Raises if the variable is not visible."""
         variable = encode_variable_id(ref)
         if variable is None:
             return None
@@ -81,7 +81,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         while True:
             query = f"?limit={size}&offset={at}" if size else ""
             answer = yield from self._api.ask("GET", f"/resources/{self._identity.account()}/variable{query}", terms)
-            if answer.status == 422 and size == _PAGE:  # fewer are allowed, and given without a number
+            if answer.status == 422 and size == _PAGE:  # the server's limit is lower; use its default
                 size = 0
                 continue
             if not answer.ok:
@@ -122,7 +122,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return found
 
     def _ask(self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None) -> Flow[RestResponse]:
-        """The server's answer, also if there is nothing to see."""
+        """Send a request. Raises for every error except "not found", which may also mean "not visible"."""
         path = f"/{kind}/{self._identity.account()}/variable{rest}"
         answer = yield from self._api.ask(method, path, terms, body)
         if answer.ok or is_absent_or_hidden(answer):

@@ -47,7 +47,7 @@ def format_pattern(service: str | None) -> str | None:
 
 
 def decode_ref(credential: Credential) -> Ref | None:
-    """The entry that a credential is; ``None`` if it is neither Bun's nor ours."""
+    """Return the `Ref` for a credential, or ``None`` if it was not written by Bun or FactoryWager."""
     target, name = credential.target, credential.user
     if credential.type != GENERIC or not target or not name or not target.endswith(f"/{name}"):
         return None
@@ -60,7 +60,7 @@ def decode_ref(credential: Credential) -> Ref | None:
 
 
 def check_owner(credential: Credential, wanted: Ref) -> None:
-    """Refuse a credential that has the wanted entry's target and is another entry's.
+    """Reject a credential that has the wanted entry's target but belongs to another entry.
 
     (``a/b``, ``c``) and (``a``, ``b/c``) have the same target, and Windows compares targets without regard to case.
 

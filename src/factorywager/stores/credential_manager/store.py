@@ -138,7 +138,7 @@ class CredentialManagerStore:
         return _run_on_worker(act, terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
-        """Windows signals no changes: every look reads all credentials, values included, and wipes them."""
+        """Poll, because Windows does not report changes. Each poll reads all credentials, then wipes their values."""
         import os
 
         from ..snapshots import SnapshotWatch
@@ -216,7 +216,7 @@ def _read(ref: Ref, deadline: Deadline) -> Secret | None:
 
 @contextmanager
 def _borrow_credential(ref: Ref, deadline: Deadline) -> Iterator[advapi.Credential | None]:
-    """The entry's credential, for this thread alone.
+    """Lock the entry's target and yield its credential, or ``None`` if it does not exist.
 
     Raises:
         ConflictError: another entry has the same target.

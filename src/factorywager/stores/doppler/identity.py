@@ -32,7 +32,7 @@ class DopplerIdentity:
         """Nothing is kept."""
 
     def where(self) -> str | None:
-        """See `abilities.Remote`: host, project and config, if more than the token names them."""
+        """See `abilities.Remote`: the host, project and config; ``None`` if only the token determines them."""
         project, config = self._find_project_and_config()
         return f"{self._url()}/{project}/{config}" if project and config else None
 

@@ -37,7 +37,7 @@ def encode_secret_name(ref: Ref) -> str:
 
 
 def decode_ref(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` for Doppler's own, and if `encode_secret_name` gives no entry that name."""
+    """Return the `Ref` for a secret's name; ``None`` for Doppler's own, or if no `Ref` encodes to that name."""
     if _is_native_name(secret):
         return Ref(ROOT_SERVICE, secret)
     service, _, name = secret.partition(_SEPARATOR)

@@ -151,7 +151,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
 
 
 def _extract_value(entry: Mapping[str, Any] | None) -> Secret | None:
-    """The value that a program would get; ``None`` for no entry, all of whose members may be null."""
+    """Return the value that an application would get; ``None`` if the entry is missing or all its fields are null."""
     if entry is None or not any(entry.values()):
         return None
     raw, computed = entry.get("raw"), entry.get("computed")

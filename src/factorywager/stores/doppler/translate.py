@@ -11,7 +11,9 @@ STORE: Final = "doppler"
 
 
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
-    """An error that Doppler itself describes is final, as its command line has it (``IsRetry`` in ``pkg/http``)."""
+    """Parse a response. Errors that Doppler itself reports are not retried, as in its CLI (``IsRetry`` in
+    ``pkg/http``).
+    """
     found = RestResponse.parse(status, raw)
     return found._replace(final=status >= 500 and bool(raw) and found.kind != "NotJson")
 

@@ -41,7 +41,7 @@ class GoogleIdentity:
         self._login.forget()
 
     def where(self) -> str | None:
-        """See `abilities.Remote`: the project, if more than the credentials names it."""
+        """See `abilities.Remote`: the project; ``None`` if only the credentials determine it."""
         return self._project or os.environ.get("GOOGLE_CLOUD_PROJECT") or None
 
     def access(self, terms: Terms) -> Flow[RestAccess]:

@@ -34,7 +34,7 @@ def encode_secret_name(ref: Ref) -> str:
 
 
 def decode_ref(secret: str) -> Ref | None:
-    """The entry that a secret is; ``None`` if `encode_secret_name` gives no entry that identifier."""
+    """Return the `Ref` for a secret's identifier, or ``None`` if `encode_secret_name` never produces it."""
     service, slash, name = secret.partition(_SLASH)
     try:
         ref = Ref(_unescape(service), _unescape(name)) if slash else Ref(ROOT_SERVICE, _unescape(secret))

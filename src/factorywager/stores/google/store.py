@@ -182,7 +182,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         between becomes the previous version.
         """
         if value is not None:
-            _build_payload(value)  # refused before anything is asked
+            _build_payload(value)  # validate before sending any request
         if (yield from self._read_revision(ref, terms)) != revision:
             raise revised(self.name, ref)
         if value is None:
@@ -224,7 +224,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return self._ask("GET", f"/secrets/{encode_secret_name(ref)}/versions/{version}:access", terms)
 
     def _find_newer_version(self, ref: Ref, latest: RestResponse, terms: Terms) -> Flow[RestResponse | None]:
-        """The version that is known here, if Google's answer about the last one is from before it.
+        """Return the version that this process knows of, if Google's ``latest`` is older than it.
 
         If Google has no such secret, another program may just have written its first versions.
         """
@@ -240,7 +240,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return None
 
     def _scan_versions(self, ref: Ref, terms: Terms) -> Flow[RestResponse | None]:
-        """The last of the versions from the first on; ``None`` if there is none."""
+        """Read versions 1, 2, … until one is missing, and return the last; ``None`` if there are none."""
         found = None
         number = 1
         while (answer := (yield from self._access(ref, str(number), terms))).ok:
@@ -250,14 +250,14 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return found
 
     def _add_version(self, ref: Ref, payload: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        """Add a version; the answer shows whether there is such a secret."""
+        """Add a version. The response is not ``ok`` if the secret does not exist."""
         answer = yield from self._ask("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
         if answer.ok:
             self._latest.record(ref, _parse_version(answer))
         return answer
 
     def _create_secret(self, secret: str, terms: Terms) -> Flow[RestResponse]:
-        """Make a secret without a value; the answer shows whether it is new.
+        """Create a secret without a value. The response is not ``ok`` if it already exists.
 
         Raises:
             AccessDeniedError: an organization policy restricts the locations (``constraints/gcp.resourceLocations``).
@@ -273,7 +273,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return answer
 
     def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
-        """The service's answer, also if there is no such secret, or already one."""
+        """Send a request. Raises for every error except "not found" and "already exists"."""
         answer = yield from self._api.ask(method, path, terms, body)
         if answer.ok or is_absent(answer) or answer.kind == "ALREADY_EXISTS":
             return answer

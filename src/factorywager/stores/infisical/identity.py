@@ -17,7 +17,7 @@ from .translate import STORE, parse_response, translate
 
 _DEFAULT_URL: Final = "https://app.infisical.com"
 _DEFAULT_ENVIRONMENT: Final = "dev"  # that of their command line, too
-_LOGIN_TTL: Final = 3000.0  # seconds; a token that ends before is refused, and then there is a new login
+_LOGIN_TTL: Final = 3000.0  # seconds; if the token expires earlier, its rejection triggers a new login
 
 
 class InfisicalIdentity:

@@ -56,7 +56,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         if entry is not None and references(entry.get("secretValue") or ""):
             entry = yield from self._entry(secret, _EXPANDED_VALUES, terms)
         if entry is None:
-            yield from self._entries(_NAMES_ONLY, terms)  # fails if it is the project that is not there
+            yield from self._entries(_NAMES_ONLY, terms)  # raises if the project itself does not exist
             return None
         return _extract_value(entry)
 
@@ -109,7 +109,9 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         return found
 
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]:
-        """Infisical answers 200 as well where it keeps its own value, such as that of a secret that it rotates."""
+        """Check the returned values: Infisical also responds 200 when it ignores a write, such as to a
+        rotated secret.
+        """
         written = {encode_secret_name(ref): value.reveal() for ref, value in values.items()}
         existing = set(written)
         if any(map(references, written.values())):
@@ -185,7 +187,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         if answer.status == 404:
             return None
         if answer.status == 403 and query is not _NAMES_ONLY:
-            yield from self._entry(secret, _NAMES_ONLY, terms)  # is allowed if it is the value that is refused
+            yield from self._entry(secret, _NAMES_ONLY, terms)  # succeeds if only the value is hidden
             raise make_hidden_value_error()
         if not answer.ok:
             raise translate(answer)

@@ -20,7 +20,7 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
 
 
 def make_hidden_value_error() -> AccessDeniedError:
-    """The error for a secret that is described, and not read."""
+    """Return the error for a secret that the identity may list but not read."""
     return AccessDeniedError(
         "permission denied: your Infisical identity can list this secret but cannot read its value",
         hint="give the identity's project role permission to read secret values",

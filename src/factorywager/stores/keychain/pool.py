@@ -119,7 +119,7 @@ class ReleasePool:
         return bool(reference) and cf.CFGetTypeID(reference) == getattr(cf, f"{kind}GetTypeID")()
 
     def expect(self, reference: int | None, kind: str) -> None:
-        """Require what `is_a` asks.
+        """Check that an object has the given type, as `is_a` does.
 
         Raises:
             PlatformError: it is another type.

@@ -19,7 +19,7 @@ from ..programs import run_store_command
 from ..store import Terms
 from .translate import STORE, parse_failure_reason
 
-PAGE: Final = 100  # objects in one answer
+PAGE: Final = 100  # objects in one response
 _MAX_OUTPUT_SIZE: Final = PAGE * (
     2 << 20
 )  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
@@ -70,7 +70,7 @@ class Kubectl:
     def call(
         self, verb: str, url: str, terms: Terms, document: Mapping[str, Any] | None = None
     ) -> Flow[tuple[dict[str, Any] | None, str | None]]:
-        """The cluster's answer, or the reason for its refusal, which is empty if kubectl got no answer.
+        """Return the response, or ``None`` and the failure's reason (empty if the cluster was unreachable).
 
         Args:
             verb: ``get``, ``create``, ``replace`` or ``delete``.

@@ -139,7 +139,7 @@ class KubernetesStore:
             raise revised(STORE, ref)
 
         def changed(current: Values) -> Values | None:
-            if current.get(key) == given:  # also after a write without an answer
+            if current.get(key) == given:  # also after a write whose response was lost
                 return None
             if current.get(key) != known:
                 raise revised(STORE, ref)
@@ -181,10 +181,10 @@ class KubernetesStore:
             self._lock.release()
 
     def _change_with_retries(self, service: str, terms: Terms, make: Callable[[Values], Values | None]) -> Flow[bool]:
-        """Replace an object by what is made of it, if it has not changed since it was read; else read it again.
+        """Read, modify and conditionally replace an object. Retries if it changed in between.
 
         Args:
-            make: returns ``None`` to leave it.
+            change: returns the new values, or ``None`` to leave the object as it is.
 
         Returns:
             Whether it was changed.
@@ -250,7 +250,7 @@ class KubernetesStore:
     def _ask(
         self, verb: str, path: str, terms: Terms, document: Mapping[str, Any] | None = None
     ) -> Flow[tuple[dict[str, Any] | None, str | None]]:
-        """The cluster's answer, or the reason for its refusal, which is empty if kubectl got no answer."""
+        """Return the response, or ``None`` and the failure's reason (empty if the cluster was unreachable)."""
         url = f"/api/v1/namespaces/{quote((yield from self._find_namespace(terms)), safe='')}/secrets"
         url += path if path.startswith("?") or not path else f"/{path}"
         return (yield from self._cluster.call(verb, url, terms, document))

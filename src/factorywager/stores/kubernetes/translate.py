@@ -77,7 +77,7 @@ def _read_answer(answer: re.Match[str], message: str) -> str:
 
 
 def translate(reason: str) -> StoreError:
-    """The error for a reason, or for none: then kubectl could not ask the server."""
+    """Return the error for a failure reason. An empty reason means that kubectl could not reach the server."""
     error = _make_error(reason)
     error.store = STORE
     error.native = None if reason in ("", _LOGIN_FAILED) else reason  # no server has answered in these two cases

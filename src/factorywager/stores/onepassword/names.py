@@ -30,7 +30,7 @@ def decode_ref(title: str) -> Ref | None:
 
 
 def _parse_encoded_title(title: str) -> Ref | None:
-    """The entry of a title that has both parts, written as they are written here."""
+    """Return the `Ref` for a ``SERVICE/NAME`` title in our exact encoding, or ``None`` for any other title."""
     service, _, name = title.partition("/")
     ref = Ref(unquote(service), unquote(name))
     return ref if Ref.possible(*ref) and f"{_escape(ref.service)}/{_escape(ref.name)}" == title else None

@@ -189,7 +189,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     def _ask(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None
     ) -> Flow[RestResponse]:
-        """The server's answer about the vault, also if there is no such item."""
+        """Send a request about the vault. Raises for every error except "not found"."""
         vault = yield from self._vault.get(terms)
         answer = yield from self._api.ask(method, f"/vaults/{vault}{path}", terms, body)
         if answer.ok or is_absent(answer):

@@ -17,7 +17,7 @@ _GONE: Final = ("ARCHIVED", "DELETED")
 
 
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
-    """The answer; a list is the body's member ``all``.  Errors have a number and a text for people."""
+    """Parse a response. A JSON array is returned as ``body["all"]``, and an error's kind is its status."""
     try:
         found = json.loads(raw or b"{}")
     except ValueError:

@@ -63,7 +63,7 @@ class LoginRequest(NamedTuple):
 
 
 def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
-    """The way that the store's name and the environment define.
+    """Build the connection settings from the store's address and the environment.
 
     Args:
         text: the part after ``openbao://``.
@@ -117,12 +117,11 @@ def find_wrapping_token(environment: Mapping[str, str]) -> str | None:
 
 
 def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
-    """The request for a token: with a certificate, as a pod, as a role with its secret, as a user with a password, or
-    with a token of a different issuer.
+    """Build the login request for the configured method: cert, kubernetes, approle, userpass or jwt.
 
     Raises:
-        ArgumentValueError: a method is named that needs no name, or does not exist.
-        AuthenticationError: the method requires a pod, and this is none.
+        ArgumentValueError: ``BAO_AUTH_METHOD`` is neither ``cert`` nor ``kubernetes``.
+        AuthenticationError: the method is ``kubernetes``, and there is no service account token.
     """
     body: dict[str, str | None]
     last, role = "", read_bao_variable("AUTH_ROLE", environment)

@@ -22,7 +22,7 @@ from .responses import VALUE_FIELD, OpenBaoResponse, parse_names
 from .session import OpenBaoSession
 from .translate import STORE, make_too_long_error, translate
 
-# Bytes of a request, by default.  A longer one is answered before it is read, so that the answer may not be heard.
+# The server's default limit, in bytes. It rejects a longer request before reading it, so the response may be lost.
 _MAX_REQUEST_SIZE: Final = 32 << 20
 
 
@@ -95,7 +95,7 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
         return parse_names((yield from self._ask(f"{path}?list=true", terms)))
 
     def _ask(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
-        """The engine's answer, also if there is nothing at the path."""
+        """Send a GET request. Raises for every error except "not found"."""
         answer = yield from self._session.ask("GET", path, terms)
         if answer.absent:
             yield from self._session.check_engine(self.version, terms)
@@ -107,10 +107,10 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
 
 def replace_value(fields: Mapping[str, Any] | None, value: Secret) -> Mapping[str, Any]:
-    """The fields of an entry with another value.
+    """Return an entry's fields with a new ``value`` field.
 
     Raises:
-        ConflictError: it has none that is called so.
+        ConflictError: the entry has fields, but none named ``value``.
     """
     if fields and VALUE_FIELD not in fields:
         raise ConflictError(

@@ -116,7 +116,7 @@ class OpenBaoIdentity:
         raise translate(answer)
 
     def _accept_token(self, answer: OpenBaoResponse) -> str | None:
-        """The token of an answer; when it is to be renewed is noted."""
+        """Return the token in a response, and schedule its renewal."""
         given: Any = answer.body.get("auth")
         if not answer.ok or not isinstance(given, dict):
             return None

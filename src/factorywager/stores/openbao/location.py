@@ -35,7 +35,7 @@ class OpenBaoLocation(NamedTuple):
 
 
 def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -> OpenBaoLocation:
-    """The place in a store's name, after ``openbao://``; the environment may name the hosts instead.
+    """Parse the address after ``openbao://``. If it has no hosts, they come from ``address``.
 
     Args:
         address: ``BAO_ADDR``: a URL, or several with commas between them.

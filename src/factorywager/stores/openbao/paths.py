@@ -20,7 +20,7 @@ def encode_folder(service: str) -> str:
     if service == ROOT_SERVICE:
         return ""
     parts = service.split("/")
-    # an empty folder cannot be
+    # a path cannot have an empty segment
     return _encode_segment(service) + "/" if "" in parts else "".join(f"{_encode_segment(part)}/" for part in parts)
 
 
@@ -30,7 +30,7 @@ def encode_path(ref: Ref) -> str:
 
 
 def decode_ref(path: str) -> Ref | None:
-    """The entry at a path; ``None`` if `encode_path` gives no entry that path, so that it cannot be asked for."""
+    """Return the `Ref` for a path, or ``None`` if `encode_path` never produces that path."""
     folder, _, name = path.rpartition("/")
     try:
         ref = Ref(unquote(folder, errors="strict") or ROOT_SERVICE, unquote(name, errors="strict"))

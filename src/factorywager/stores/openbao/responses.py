@@ -110,12 +110,15 @@ class EntryState(NamedTuple):
 
     @property
     def revision(self) -> str | None:
-        """Its state, as `parse_revision` has it: versions begin at 1 again after an entry's metadata were deleted."""
+        """The revision, as in `parse_revision`.
+
+        It includes the time, because deleting the metadata resets the version.
+        """
         return None if self.fields is None else f"{self.version}@{self.written}"
 
 
 def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
-    """The answer with that status and body; a body that is no JSON object (a proxy's page) counts as none."""
+    """The response with that status and body; a body that is no JSON object (a proxy's page) counts as none."""
     try:
         document = json.loads(body) if body else {}
     except (ValueError, RecursionError):
@@ -126,7 +129,7 @@ def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
 
 
 def parse_entry(answer: OpenBaoResponse) -> EntryState:
-    """The entry in an answer to ``GET data/PATH`` with status 200 or 404.
+    """The entry in an response to ``GET data/PATH`` with status 200 or 404.
 
     Raises (as all that follow):
         CorruptError: it is not what the engine answers.
@@ -184,7 +187,7 @@ def parse_revision(metadata: Mapping[str, Any]) -> str | None:
 
 
 def parse_names(answer: OpenBaoResponse) -> list[str]:
-    """The names in a folder, from an answer to ``LIST metadata/PATH``; none if there is no such folder."""
+    """The names in a folder, from an response to ``LIST metadata/PATH``; none if there is no such folder."""
     found = [] if answer.absent else answer.data.get("keys")
     if not isinstance(found, list) or not all(isinstance(each, str) for each in found):
         raise _make_malformed_error("list of secrets")

@@ -61,12 +61,12 @@ class OpenBaoSession:
         self._begun = False
         self._version: str | None = None  # of the KV engine, once it is known
         self._unlisted: str | None = None  # the server that the last response redirected to, if it is not one of ours
-        self._engine: OpenBaoResponse | None = None  # a server's answer about it, until that is needed
+        self._engine: OpenBaoResponse | None = None  # the mount's description, cached until it is needed
         self._index = ""
 
     @property
     def access(self) -> OpenBaoAccess:
-        """The way to the servers, as the environment defines it at the first request."""
+        """The connection settings, read from the environment at the first request."""
         if self._access is None:
             self._access = build_access(self._text, self._environment)
         return self._access
@@ -79,21 +79,21 @@ class OpenBaoSession:
         self._identity.forget()
         self._reset()
 
-    # --- asking -------------------------------------------------------------------------------
+    # --- requests ---------------------------------------------------------------------------------
 
     def ask(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
     ) -> Flow[OpenBaoResponse]:
-        """The cluster's answer to what may be sent again: a question, or a change that is the same done twice.
+        """Send an idempotent request, and retry it until a server gives a final response.
 
         Args:
-            path: after ``/v1/``, as part of a URL.
-            token: what goes along; by default the session's own, and ``None`` for none.
+            path: the URL's path after ``/v1/``.
+            token: the token to send; the session's own by default, and ``None`` for none.
 
         Raises:
-            AuthenticationError: the session has no token that is valid, and got no other one.
+            AuthenticationError: the session has no valid token, and could not get one.
             UnavailableError: no server can be reached, or all are sealed.
-            DeadlineError: none served in time.
+            DeadlineError: no server responded in time.
         """
         unreachable = turn = 0
         renewed = False
@@ -174,10 +174,10 @@ class OpenBaoSession:
         return answer
 
     def switch_node(self, turn: int | None = None, location: str | None = None) -> None:
-        """Ask another server from now on: the one that a redirect names, if it is one of ours, else the next.
+        """Switch to the server that a redirect names, if it is a configured one, and otherwise to the next.
 
         Args:
-            turn: whose answer this is about; if another thread has moved on since, nothing happens.
+            node_index: the server that failed. If another thread has already switched, nothing happens.
         """
         nodes = self.access.place.nodes
         if turn is not None and turn != self._node_index:
@@ -190,7 +190,7 @@ class OpenBaoSession:
         self._node_index = nodes.index(leader) if leader in nodes else (self._node_index + 1) % len(nodes)
 
     def pause(self, turn: int, terms: Terms) -> Flow[None]:
-        """Let some time pass before each try but the first, more each time; never the same for two callers.
+        """Wait before every attempt but the first, with exponential backoff and jitter.
 
         Raises:
             DeadlineError: there is no time left.
@@ -222,7 +222,7 @@ class OpenBaoSession:
         return self._version
 
     def check_engine(self, version: str, terms: Terms) -> Flow[None]:
-        """Make sure that "absent" can be believed: an engine of the other version answers so to everything.
+        """Check the engine's KV version. The wrong version responds "not found" to every request.
 
         Raises:
             UnavailableError: there is no KV engine of this version.

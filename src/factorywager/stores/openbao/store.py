@@ -83,7 +83,7 @@ class OpenBaoStore(OpenBaoEngine):
         return {name: revision for name, revision in found.items() if revision is not None}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
-        """The engine has no condition for deleting: a change between the look and the deletion stays as a version."""
+        """The engine has no conditional delete. A write between the check and the deletion survives as a version."""
 
         def fields(found: EntryState) -> Mapping[str, Any]:
             if found.revision != revision:
@@ -114,7 +114,7 @@ class OpenBaoStore(OpenBaoEngine):
             raise translate(answer)
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
-        """A write includes the entry's mark.  The rights of a token that may not ask for them are unknown."""
+        """A write also needs permission on the metadata, for the owner. Empty if the token cannot query its rights."""
         parts, wanted = (("data",), {"delete"}) if deletes else (("data", "metadata"), {"create", "update"})
         mount = self._session.access.place.mount
         found = []
@@ -171,13 +171,13 @@ class OpenBaoStore(OpenBaoEngine):
         return parse_entry((yield from self._ask(f"{self._url('data', encode_path(ref))}?version={version}", terms)))
 
     def _change(self, ref: Ref, terms: Terms, make: Callable[[EntryState], Mapping[str, Any] | None]) -> Flow[bool]:
-        """Replace exactly the version that was read; read anew until that has succeeded.
+        """Read, modify and write with compare-and-set, until a write succeeds.
 
-        A refusal proves little: a server may not have heard of the version yet.  Neither does a failure: the write may
-        have happened.  What the entry holds afterwards decides.
+        Neither a rejection (the server may be stale) nor a failure (the write may have been applied) is conclusive, so
+        the entry is read again to decide.
 
         Args:
-            make: the fields to store in place of what is there; ``None`` to leave it.
+            build_fields: returns the new fields, or ``None`` to leave the entry as it is.
 
         Returns:
             Whether it was changed.

@@ -18,7 +18,7 @@ _MOUNT_HINT = "run `bao secrets list` to see the mounts, then specify the store 
 
 
 def translate(answer: OpenBaoResponse) -> StoreError:
-    """The error for an answer that is final and did not do what was asked."""
+    """Return the error for a failed response."""
     error = answer.failure or _make_error(answer)
     error.store = STORE
     error.native = answer.status or None

@@ -55,7 +55,7 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
 
 
 def _read_known(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Secret]]:
-    """The values that need no search; a path counts if it is still known when the reply is here."""
+    """Read the values whose item paths are cached. A value is used only if its path is still valid at the reply."""
     connection = conversation.connection
     paths = connection.paths
     if paths.unidentified:
@@ -78,7 +78,7 @@ def _read_known(conversation: Conversation, service: str, names: Sequence[str]) 
 def _read(
     conversation: Conversation, service: str, found: dict[str, Matches], since: int
 ) -> Flow[PartialValues[Secret]]:
-    """The values of what was found after ``since``; entries with one item are remembered."""
+    """Read the values of the items that a search found after ``since``, and cache the paths of unique ones."""
     connection = conversation.connection
     chosen: dict[str, Sequence[str]] = {}
     for name, matches in found.items():

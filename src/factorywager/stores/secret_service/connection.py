@@ -107,7 +107,7 @@ class KeyringConnection:
         return replies
 
     def remember(self, ref: Ref, path: str, since: int) -> None:
-        """Remember an entry's only item, as it was at ``since``, if the daemon's signals are sure to end that."""
+        """Cache the path of an entry's only item as of ``since``, if the daemon's signals reliably invalidate it."""
         if self.daemon.orders_signals:
             self.paths.remember(ref, path, since)
 

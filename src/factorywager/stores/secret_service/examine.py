@@ -15,7 +15,7 @@ from .writes import suggest_default_collection
 
 
 def examine(connections: KeyringConnections, terms: Terms) -> Flow[list[Diagnosis]]:
-    """Findings from the bus upwards; stops at the first thing that hides the rest."""
+    """Check the bus, the session, the daemon and the collections, in that order. Stops at the first error."""
     findings: list[Diagnosis] = []
     try:
         address = session_bus_addresses()[0].path.replace("\0", "@")

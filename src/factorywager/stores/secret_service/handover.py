@@ -64,7 +64,7 @@ class PathHandover:
         self._held: tuple[BlockingBus, _SharedPaths] | None = None
 
     def recall_paths(self, connection: KeyringConnection, service: str, count: int, deadline: Deadline) -> Flow[None]:
-        """Tell a link where a service's entries are, as far as earlier processes found them and nothing has changed.
+        """Give a connection the paths that earlier processes found for a service, if they are still valid.
 
         Args:
             count: how many entries the caller would search for.

@@ -113,7 +113,7 @@ def _expect_unlocked(conversation: Conversation, collections: Sequence[str]) -> 
 
 
 def choose_items(conversation: Conversation, matches: Matches) -> Flow[list[str]]:
-    """Choose the items to read, of those that are one entry: the ones that ``set`` would write.
+    """Choose which of an entry's duplicate items to read: the ones that ``set`` would write.
 
     These are the default collection's, even if they are locked and others are not: another item's value may have been
     replaced long ago.  If there are none, the unlocked ones come first, as in libsecret.
@@ -271,7 +271,7 @@ def describe_items(
 
 
 def identify_items(connection: KeyringConnection, paths: Sequence[str], deadline: Deadline) -> Flow[dict[str, Ref]]:
-    """The entries that items are, by path; items that are not Bun's, or gone by now, are left out."""
+    """Return the `Ref` of each item, by path. Omits items that are not in Bun's format or no longer exist."""
     refs = {path: connection.paths.ref(path) for path in paths}
     unknown = [path for path, ref in refs.items() if ref is None]
     replies = yield from connection.ask_all([api.item_attributes(path) for path in unknown], deadline)
@@ -280,7 +280,7 @@ def identify_items(connection: KeyringConnection, paths: Sequence[str], deadline
 
 
 def identify_new(connection: KeyringConnection, deadline: Deadline) -> Flow[None]:
-    """Ask the items that appeared, or changed, which entries they are."""
+    """Look up the `Ref` of every item that was created or changed."""
     since = connection.paths.position
     unidentified = list(connection.paths.unidentified)
     replies = yield from connection.ask_all([api.item_attributes(path) for path in unidentified], deadline)
@@ -345,5 +345,5 @@ def convert_timestamp(seconds: int) -> datetime | None:
 
     try:
         return datetime.fromtimestamp(seconds, UTC)
-    except (ValueError, OverflowError, OSError):  # a date in no calendar
+    except (ValueError, OverflowError, OSError):  # out of range
         return None

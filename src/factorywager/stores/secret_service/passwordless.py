@@ -47,9 +47,9 @@ def _is_text_format(path: str) -> bool:
 
 
 def _writes_escapes(conversation: Conversation, collection: str, path: str) -> Flow[bool]:
-    """Whether this daemon writes escapes, as those of some distributions do.
+    """Return whether this daemon escapes values, as some distributions' builds do.
 
-    A backslash shows it, which costs no other entry.
+    It is tested by storing a backslash, which cannot damage other entries.
     """
     yield from conversation.unlock([collection])
     secret = encrypt_value(conversation.connection, Secret(b"\\"))

@@ -46,7 +46,7 @@ class KnownPaths:
 
     @property
     def position(self) -> int:
-        """The position of the latest message; what is asked from now on is answered behind it."""
+        """The position of the latest message. The reply to any new call will have a higher one."""
         return self._router.position
 
     def state(self, path: str) -> ItemState:
@@ -94,7 +94,7 @@ class KnownPaths:
             return True
 
     def remember(self, ref: Ref, path: str, since: int) -> None:
-        """Keep that an item is the only one of an entry, as it was at ``since``, unless an item has changed after."""
+        """Cache the path of an entry's only item as of ``since``, unless any item has changed since then."""
         with self._lock:
             if self.is_unchanged(since) and len(self._paths) < _MAX_PATHS:
                 self._forget(ref)  # deleting a collection sends no signal of its items
@@ -103,7 +103,7 @@ class KnownPaths:
                 self.unidentified.discard(path)
 
     def adopt(self, service: str, paths: Mapping[str, str]) -> None:
-        """Keep a service's paths by name, which were valid when this link connected, unless an item has changed."""
+        """Cache a service's paths by name, which were valid when this connection opened, unless an item has changed."""
         refs = {path: Ref._make((service, name)) for name, path in paths.items()}
         with self._lock:
             if self.is_unchanged(since=0):
@@ -120,7 +120,7 @@ class KnownPaths:
             self._refs.pop(path, None)
 
     def identify(self, paths: Sequence[str], refs: Sequence[Ref | None], since: int) -> None:
-        """Note which entries items are, from answers after ``since``; ``None``: not an entry, or gone.
+        """Record the `Ref` of each item, from replies after ``since``. ``None`` means not an entry, or deleted.
 
         An item that has changed again after that stays unidentified.
         """

@@ -103,7 +103,7 @@ class DaemonPrompts:
                 raise _make_dismissed_error()
             self._transition("cooled")
         if not connection.usable:
-            # The daemon was replaced since we connected, and this link ignores the new one's signals.
+            # The daemon was replaced since we connected, and this connection ignores the new one's signals.
             raise StaleSessionError("the keyring service was restarted")
         subscription = connection.bus.router.subscribe(
             lambda signal: (

@@ -73,7 +73,7 @@ class ReadBatcher:
         self._until = Deadline(0)  # the latest deadline of the tasks that wait
 
     def read_on_thread(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
-        """A thread that finds no call under way makes one, for all that wait by then."""
+        """Read an item. If no call is in progress, this thread makes one for all waiting readers."""
         with self._lock:
             ticket = self._join(path)
             while self._calling and not ticket.settled:
@@ -107,7 +107,7 @@ class ReadBatcher:
             self._waiting_threads -= 1
 
     async def read_on_loop(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
-        """The first reader in a turn of the loop arranges the call for all in the same turn."""
+        """Read an item. The first reader in a loop iteration schedules one call for all readers in it."""
         import asyncio
 
         from ...flow.wakeup import Wakeup
@@ -163,8 +163,7 @@ class ReadBatcher:
 
 
 class _BatchCall:
-    """One call on a loop, for a batch of tickets.  It is sent and answered without a task, which would take two more
-    turns of the loop."""
+    """One call on an event loop, for a batch of reads. It avoids a task, which would take two more loop iterations."""
 
     def __init__(
         self, reads: ReadBatcher, loop: asyncio.AbstractEventLoop, batch: dict[str, PendingRead], deadline: Deadline
@@ -222,7 +221,8 @@ class _BatchCall:
             self._loop.call_soon(self._wake, wakeups[_MAX_WAKEUPS_PER_ITERATION:])  # let other tasks run
 
 
-class ReadItem(Request[Any]):  # ``Sealed | None``; a type as a string would be compiled: see `model.named_tuple`
+# ``EncryptedValue | None``; a type as a string would be compiled: see `model.named_tuple`
+class ReadItem(Request[Any]):
     """One item's encrypted value; ``None`` if the daemon returns none.
 
     Raises:

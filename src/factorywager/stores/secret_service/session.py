@@ -76,10 +76,10 @@ class Handshake:
         return pow(2, self._exponent, _PRIME).to_bytes(_PUBLIC_KEY_BYTES, "big")
 
     def agree(self, peer: bytes) -> SessionKey:
-        """The key that both sides now have; this half of the exchange is forgotten.
+        """Derive the session key from the peer's public key, and wipe our exponent.
 
         Raises:
-            DoubtfulKeyError: another handshake is needed, as after one in 256.  KWallet before 6.25 would derive
+            AmbiguousKeyError: another handshake is needed, as after one in 256. KWallet before 6.25 would derive
                 another key, and one value in 256 would still seem to decrypt.
             ValueError: the peer's public key is not an element of the group, so anybody could compute the result.
         """
@@ -112,7 +112,7 @@ def _derive_key(public: int, exponent: int) -> SessionKey:
 
 
 def load_ciphers() -> type[SessionKey]:
-    """Import what encrypts, a fifth of a command's time; best done while the daemon computes its key."""
+    """Import the ciphers. This takes a fifth of a command's time, so do it while the daemon computes its key."""
     from .session_key import SessionKey
 
     return SessionKey

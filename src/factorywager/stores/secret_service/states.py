@@ -73,7 +73,7 @@ CONNECTION_TRANSITIONS: Final[Mapping[ConnectionState, Mapping[ConnectionEvent, 
 
 # Handshakes until a doubtful key is an error.  One in 256 is doubtful, so four in a row are one in four billion.
 MAX_HANDSHAKES: Final = 4
-# Attempts at a link.  A daemon that is being replaced is there again at the second
+# Connection attempts.  A daemon that is being replaced is there again at the second
 # (tests/stores/secret_service/test_life.py).
 MAX_CONNECT_ATTEMPTS: Final = 2
 
@@ -118,12 +118,12 @@ FailureKind: TypeAlias = Literal[
 """The ways in which a step of a verb fails."""
 
 
-# To begin a verb anew is safe: reading changes nothing, and writing the same value twice is the same as once.
+# Restarting an operation is safe: reading changes nothing, and writing the same value twice is the same as once.
 RETRIES: Final[Mapping[FailureKind, RetryPolicy]] = {
     # Another program deleted an item between our search and our call.  If that goes on, the daemon may contradict
     # itself, so it is asked less often: 5 and 10 ms are our choice.
     "object vanished": RetryPolicy(event=None, again=None, at_once=5, pause=0.01),
-    # These two share one new link: a daemon that loses the second as well is reported.
+    # These two share one reconnect: a daemon that loses the second as well is reported.
     "session lost": RetryPolicy(event="session lost", again=1),
     "connection ended": RetryPolicy(event="connection ended", again=1),
     "message torn": RetryPolicy(event="message torn", again=0),

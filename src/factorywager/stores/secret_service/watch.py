@@ -16,7 +16,7 @@ from .conversation import Conversation
 from .items import describe_items, search
 from .translate import STORE, StaleSessionError
 
-_DESCRIBE_TIMEOUT = 10.0  # our choice: a third of the default timeout of a verb
+_DESCRIBE_TIMEOUT = 10.0  # our choice: a third of an operation's default timeout
 
 _KINDS: dict[str | None, ChangeKind] = {
     "ItemCreated": ChangeKind.CREATED,

@@ -102,7 +102,7 @@ def check_writes(conversation: Conversation, service: str, values: Mapping[str, 
 
 
 def _attempt(step: Flow[None]) -> Flow[StoreError | None]:
-    """The error of one entry's step, which must not fail those of the others."""
+    """Run one entry's step and return its error instead of raising it, so that the other entries continue."""
     try:
         yield from step
     except StoreError as error:

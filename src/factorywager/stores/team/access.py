@@ -1,4 +1,4 @@
-"""`TeamAccess`: a team's file, opened with this user's identity, and written by one process at a time."""
+"""`TeamAccess`: a team file, opened with this user's identity, and written by one process at a time."""
 
 from __future__ import annotations
 
@@ -116,7 +116,7 @@ class TeamAccess:
 
         Args:
             change: returns the new contents, and what this returns.
-            rehearses: refuse what writing would refuse, and write nothing.
+            rehearses: raise the errors that writing would, and write nothing.
         """
         path = self.path
         if rehearses:
@@ -141,13 +141,13 @@ class TeamAccess:
         return result
 
     def repair(self, committed: bytes | None, terms: Terms) -> Flow[list[str]]:
-        """Take what is damaged from an earlier state of the file; what is lost in both goes.
+        """Restore damaged lines from an older state of the file. Lines that are damaged in both are dropped.
 
         Args:
-            committed: that state; ``None`` if there is none.
+            committed: the older state; ``None`` if there is none.
 
         Returns:
-            What is lost.
+            The entries and lines that were lost.
 
         Raises:
             CorruptError: neither has the team's keys.
@@ -315,7 +315,7 @@ class TeamAccess:
         self._trusted_key = present
 
     def _recall(self, ref: Ref, terms: Terms) -> Flow[str | None]:
-        """What this user's store remembers of the team."""
+        """Read one of the team's records from this user's own store."""
         if self._settings.team_identity_file:
             return None
         store = yield from self._store(terms)
@@ -339,7 +339,7 @@ def _decode_or_empty(raw: bytes) -> TeamFileContents:
 def _decrypt_team_keys(
     contents: TeamFileContents, identities: Sequence[TeamIdentity]
 ) -> tuple[Mapping[str, LockedBuffer], str]:
-    """The team's keys, by name, the present one first; and the public key of the identity that opens them."""
+    """The team's keys, by name, the current one first; and the public key of the identity that opens them."""
     texts = []
     error: CorruptError | LockedError | UnavailableError | None = None
     for envelope in contents.envelopes:

@@ -141,7 +141,7 @@ class TeamAdmin:
         yield from self._change(change, terms)
 
     def remove(self, name: str, terms: Terms) -> Flow[None]:
-        """Encrypt everything anew, to the others.
+        """Remove a member, and re-encrypt everything with a new key for the others.
 
         Raises:
             NotFoundError: there is no such member.
@@ -192,7 +192,7 @@ class TeamAdmin:
         return (yield from self._access.repair(committed, terms))
 
     def read_value_by_member(self, ref: Ref, name: str, terms: Terms) -> Flow[Secret]:
-        """The value that one member wrote, of an entry that several have changed without knowing of each other.
+        """Return the value that one member wrote, for an entry with conflicting values.
 
         Raises:
             NotFoundError: that member wrote none of its values.
@@ -217,9 +217,9 @@ class TeamAdmin:
 
 
 def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
-    """Everything under a new key, which the member who leaves does not get.
+    """Re-encrypt everything with a new key, which the departing member does not get.
 
-    Lines that other branches have sealed under the keys before can still be read, so the new key's envelope has those.
+    The envelope also has the previous keys, so that lines which other branches encrypted with them stay readable.
     """
     public = opened.members()[leaving].public
     contents = _record_member(opened.book, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))

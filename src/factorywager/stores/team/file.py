@@ -114,8 +114,8 @@ class TeamFileContents(NamedTuple):
         """The lines of a member or an entry that no other has replaced; more than one is a conflict.
 
         Args:
-            key: the team's present one.  A line under an earlier key may be from a former member: it does not replace
-                one under the present key.
+            key: the team's current one.  A line under an earlier key may be from a former member: it does not replace
+                one under the current key.
         """
         lines = self.lines.get(names, ())
         replaced: dict[bool, set[str]] = {True: set(), False: set()}
@@ -164,7 +164,7 @@ def encode_team_file(contents: TeamFileContents) -> bytes:
 
 
 def _compute_checksum(envelope: bytes) -> str:
-    """Tells a damaged envelope from one for other people."""
+    """Return a checksum, which distinguishes a damaged envelope from one encrypted to other people."""
     from hashlib import sha256
 
     return sha256(envelope).hexdigest()[:16]
@@ -202,12 +202,12 @@ def decode_team_file(raw: bytes) -> TeamFileContents:
         if not (envelopes or lines):
             raise make_damage_error(f"{FILE} is not a valid team file")
         first = min(damaged, default=1)
-        damaged[first] = b""  # what is written has this line anew
+        damaged[first] = b""  # the next write recreates this line
     return TeamFileContents(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
 
 
 def parse_line_names(raw: bytes) -> LineNames | None:
-    """The subject of a damaged line, if it can still be read."""
+    """Return the member or entry that a damaged line is about, if that can still be read."""
     found = _LINE_NAMES.search(raw)
     try:
         return None if found is None else tuple(json.loads(each) for each in found.groups() if each is not None)
@@ -259,20 +259,21 @@ def new_key() -> LockedBuffer:
 
 
 def compute_key_id(key: LockedBuffer) -> str:
-    """The name of a key in lines: no one else can make another key of the same name."""
+    """Return a key's ID: a hash, so that nobody can make another key with the same ID."""
     from hashlib import sha256
 
     return sha256(b"factorywager team key\0" + key.view).hexdigest()[:32]
 
 
 def encode_keys(keys: Iterable[LockedBuffer]) -> bytes:
-    """The text that is encrypted to the members: the present key, then those before it, each as a line of hexadecimal
-    digits."""
+    """The text that is encrypted to the members: the current key, then those before it, each as a line of hexadecimal
+    digits.
+    """
     return b"".join(key.view.hex().encode() + b"\n" for key in keys)
 
 
 def decode_keys(text: bytes) -> dict[str, LockedBuffer]:
-    """The keys by name, the present one first.
+    """The keys by name, the current one first.
 
     Raises:
         CorruptError: it is something else.

@@ -1,4 +1,4 @@
-"""`TeamIdentity`: a key that opens a team's file for one person: an age key, an SSH key, or a plugin's key.
+"""`TeamIdentity`: a key that opens a team file for one person: an age key, an SSH key, or a plugin's key.
 
 `formats.age` reads the keys, as it does for backups.  The extra `team` brings the implementation of age that encrypts
 and decrypts the team's keys (`pyrage`, which is rage, in Rust). It cannot stop a plugin, so `formats.age` takes
@@ -35,7 +35,7 @@ MAX_RSA_BITS: Final = 4096  # rage's limit
 
 
 class TeamIdentity(NamedTuple):
-    """A private key, and the public one as the team's file has it.
+    """A private key, and the public one as the team file has it.
 
     Attributes:
         load: returns pyrage's form of the private key; it may ask for a passphrase.
@@ -118,7 +118,7 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
 
 
 def check_public_keys(text: str, where: str = "the member's key") -> str:
-    """A member's public keys as the team's file has them: one on each line, without comments.
+    """A member's public keys as the team file has them: one on each line, without comments.
 
     Raises:
         ArgumentValueError: there is none, or one cannot be used.

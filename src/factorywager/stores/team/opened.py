@@ -45,11 +45,11 @@ class OpenTeam(NamedTuple):
 
     @property
     def key(self) -> LockedBuffer:
-        """The team's present key."""
+        """The team's current key."""
         return next(iter(self.keys.values()))
 
     def current_lines(self, names: LineNames) -> list[TeamLine]:
-        """The lines that count for a member or an entry; see `TeamFileContents.current_lines`.
+        """Return the current lines of a member or an entry; see `TeamFileContents.current_lines`.
 
         Raises:
             CorruptError: one is damaged, or from an outsider.
@@ -94,7 +94,7 @@ class OpenTeam(NamedTuple):
 
         Args:
             all_of_them: whether a damaged line is an error.  If it were left out, its member would lose access when the
-                keys are encrypted anew.
+                keys are re-encrypted.
         """
         if all_of_them and self.book.damaged:
             raise make_damage_error(f"line {min(self.book.damaged)} of {FILE} is damaged")
@@ -139,7 +139,7 @@ class OpenTeam(NamedTuple):
 def encrypt_keys_to_members(
     contents: TeamFileContents, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]
 ) -> TeamFileContents:
-    """The same, with the team's keys encrypted to these members."""
+    """Return the contents with the team's keys encrypted to these members."""
     publics = {key: line.names[0] for line in members for key in line.publics}
     return contents._replace(envelopes=(encrypt_envelope(encode_keys(keys), publics),))
 

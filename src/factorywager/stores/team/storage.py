@@ -28,7 +28,7 @@ _MAX_KEY_SIZE: Final = 1 << 16  # bytes
 
 
 def find(place: str) -> str:
-    """The path of a team's file, which may not be there yet.
+    """The path of a team file, which may not be there yet.
 
     Args:
         place: the file, or its directory; empty for the nearest one, from the current directory up to the top of the
@@ -77,7 +77,7 @@ def read(path: str) -> bytes:
 
 
 def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
-    """The right to replace the file, until it is closed.
+    """Lock the file for writing. Close the result to release the locks.
 
     This user's processes wait for each other at a lock of their own, which is not in the repository.  But a container
     and its host, who share the file, have different homes; so the file itself is locked as well.
@@ -113,7 +113,7 @@ def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
 
 
 def replace(path: str, before: bytes | None, after: bytes) -> None:
-    """Put new contents in the place of those that were read, in one step.
+    """Atomically replace the file, if it still has the contents that were read.
 
     Args:
         before: ``None`` if there must be no file yet.

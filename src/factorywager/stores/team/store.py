@@ -33,7 +33,7 @@ _ENTRY_ERRORS: Final = (ConflictError, CorruptError)  # errors that do not affec
 
 
 class TeamStore:
-    """Keeps entries in a team's file.
+    """Keeps entries in a team file.
 
     Args:
         place: the file or its directory; empty for the nearest one above the current directory.
@@ -195,7 +195,7 @@ class TeamStore:
         yield from self._access.write(lambda opened: (opened.book, None), terms, rehearses=True)
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        """List also entries that two members have changed at the same time: each once, as the later one has it."""
+        """List the entries. One with conflicting values is listed once, with the dates of the later value."""
         opened = yield from self._access.read(terms)
         _warn_if_damaged(opened)
         found = []
@@ -250,15 +250,15 @@ def _warn_if_damaged(opened: OpenTeam) -> None:
 
 
 def _list_refs(opened: OpenTeam, service: str | None) -> builtins.list[Ref]:
-    """Entries that there are, or were."""
+    """List every entry that has a line, including deleted ones."""
     return [Ref(*names) for names in opened.book.lines if len(names) == 2 and service in (None, names[0])]
 
 
 def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
-    """The line that counts for an entry; ``None`` if there is none.
+    """Return an entry's current line, or ``None`` if it does not exist.
 
     Raises:
-        ConflictError: members have changed it without knowing of each other.
+        ConflictError: it has conflicting values, or a removed member has the key that encrypts it.
     """
     lines = opened.current_lines(ref)
     if not lines or lines[0].gone:

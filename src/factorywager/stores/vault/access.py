@@ -82,7 +82,7 @@ class VaultAccess:
         """The result of ``action``, which runs in one transaction.
 
         Raises:
-            Moved: there has never been a vault.
+            ReopenNeeded: there has never been a vault.
         """
         result = yield from self._run(self.writing, action, terms)
         if self._without_copy is not None:
@@ -216,7 +216,7 @@ class VaultAccess:
         """The open vault, for this thread only.
 
         Raises:
-            Moved: it must be opened (again) first.
+            ReopenNeeded: it must be opened (again) first.
             DeadlineError: another thread did not return it in time.
         """
         with self._exclusive(deadline):
@@ -235,14 +235,14 @@ class VaultAccess:
             generation = opened.header.generation
             if self._seen_copy != generation:
                 self._seen_copy = generation
-                # of a rekey that was killed before it replaced this one
+                # left by a rekey that was killed before it replaced this generation
                 self.home.discard(f"vault-{generation}.header")
                 if not self.home.has(f"vault-{generation}.copy"):
                     self._without_copy = opened.header
             yield opened
 
     def stamp(self) -> Stamp | None:
-        """Differs after every change to the vault, by any process; ``None`` if reading it would have to wait."""
+        """Return a stamp that changes with every write by any process; ``None`` if reading it would block."""
         lock = self._lock
         if not lock.try_take():
             return None

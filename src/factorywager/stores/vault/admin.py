@@ -132,7 +132,7 @@ class VaultAdmin:
             raise self._make_not_found_error() from None
 
     def start_anew(self, terms: Terms) -> Flow[str | None]:
-        """Move the files of a vault that nothing opens aside; the next write makes a new one.
+        """Move aside the files of a vault that cannot be opened. The next write creates a new vault.
 
         Returns:
             The folder that has them now; ``None`` if there were none.

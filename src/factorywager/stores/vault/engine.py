@@ -101,7 +101,7 @@ class VaultEngine:
 
     @classmethod
     def in_memory(cls, identity: str) -> VaultEngine:
-        """The same without a file, and without encryption."""
+        """Create an unencrypted in-memory database with the same tables."""
         return cls._initialize(":memory:", None, identity, Deadline(None))
 
     @classmethod
@@ -191,7 +191,7 @@ class VaultEngine:
 
     @contextmanager
     def reading(self) -> Iterator[None]:
-        """Several reads of the same state."""
+        """Run a read transaction, so that all reads in the block see the same state."""
         self._rollback()  # see `writing`
         try:
             self.execute("begin")

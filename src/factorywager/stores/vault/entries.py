@@ -138,7 +138,7 @@ class VaultEntries:
         return {Ref(owner, name): revision for owner, name, revision in rows}
 
     def states(self, service: str, name: str | None = None) -> dict[str, str]:
-        """A text for the state of each entry of a service, or of one: see `Revises`.
+        """Return the revision string of each entry of a service, or of one entry; see `Revises`.
 
         The date is part of it, because a vault that was restored from a backup counts the same revisions again.
         """
@@ -252,7 +252,7 @@ class VaultEntries:
         return True
 
     def copy_to(self, other: VaultEntries, progress: OnProgress) -> None:
-        """Copy every row to an empty vault, and seal each value with that vault's key."""
+        """Copy every row to an empty vault, and encrypt each value with that vault's key."""
         from ...flow.progress import Progress
 
         engine = other._engine
@@ -323,7 +323,8 @@ class VaultEntries:
             ciphertext = self._cipher.encrypt(ref, revision, view)
         finally:
             view.release()
-        # An asyncio caller that gave up wipes the value while this thread still uses it, so zeros may have been sealed.
+        # An asyncio caller that gave up wipes the value while this thread still uses it, so zeros may have been
+        # encrypted.
         # In that case this raises, and the transaction is rolled back.
         value.bytes.release()
         return ciphertext

@@ -77,7 +77,7 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
 
 
 def _examine_stray_databases(home: VaultDirectory) -> list[Diagnosis]:
-    """The databases beside the one in force."""
+    """Report databases other than the current one."""
     in_force = home.read()
     names = [] if in_force is None else strays.find_strays(home, in_force.header)
     return [

@@ -82,7 +82,7 @@ class FullVaultEntries(VaultEntries):
                 self.put(made)
 
     def put(self, whole: FullEntry) -> None:
-        """Make an entry what this one is, with its dates."""
+        """Replace an entry with this one, including its dates and versions."""
         ref, now = whole.ref, time.time_ns() // 1000
         number = self._engine.value(
             "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
@@ -105,7 +105,7 @@ class FullVaultEntries(VaultEntries):
     # --- within -------------------------------------------------------------------------------
 
     def _versions(self, ref: Ref) -> list[tuple[Any, ...]]:
-        """Revision, date and sealed value of each version, the oldest first; none if their page is damaged."""
+        """Revision, date and ciphertext of each version, the oldest first; none if their page is damaged."""
         try:
             return self._engine.execute(
                 "select revision, written, sealed from versions where service = ? and name = ? order by number", ref

@@ -75,17 +75,17 @@ def rekey(
     key_file: str | None = None,
     progress: OnProgress = ignore_progress,
 ) -> Flow[None]:
-    """Change the vault's master key, and encrypt every page and value anew; the old key then opens nothing.
+    """Change the vault's master key, and re-encrypt every page and value; the old key then opens nothing.
 
     Args:
-        mode: where the new key is kept; ``None`` for the present mode.
+        mode: where the new key is kept; ``None`` for the current mode.
         ask: returns the new passphrase of passphrase mode.
         key_file: where the new key file will be; see `VaultKeys.make`.
         progress: called after each value, on the thread that encrypts them.
 
     Raises:
-        Moved: there has never been a vault.
-        ConflictError: the new key would be the present one, or one that exists already.
+        ReopenNeeded: there has never been a vault.
+        ConflictError: the new key would be the current one, or one that exists already.
     """
     while True:
         before = yield from _open_current_header(access, terms)
@@ -126,10 +126,10 @@ def repair(
     """Save what can be read of a damaged vault; the damaged files are moved aside.  The way it is opened stays.
 
     Args:
-        dry_run: find out only.
+        dry_run: only report what would be saved.
 
     Raises:
-        Moved: there has never been a vault.
+        ReopenNeeded: there has never been a vault.
         StoreError: nothing can be saved, because the vault cannot be opened.
     """
     while True:
@@ -208,7 +208,7 @@ def _summarize_if_intact(
     """The contents of a vault that needs no repair; ``None`` if it needs one.
 
     Raises:
-        Moved: it has another header now.
+        ReopenNeeded: it has another header now.
     """
 
     def look() -> RepairResult | None:
@@ -239,7 +239,7 @@ def _rebuild(
     deadline: Deadline,
     progress: OnProgress,
 ) -> RepairResult:
-    """Bring what can be read into the new generation, and put that in force, while no process writes to the old one."""
+    """Copy the readable rows into the new generation and commit it, while writes to the old one are blocked."""
     home = access.home
     access.close()
     with _open_pages(home, before, old, deadline) as database:
@@ -290,7 +290,7 @@ def _open_pages(
 
 
 def _open_current_header(access: VaultAccess, terms: Terms) -> Flow[VaultHeader]:
-    """The header in force, of a vault that is open here and can therefore be copied."""
+    """Open the vault, so that it can be copied, and return its current header."""
 
     def work() -> VaultHeader:
         with access.borrow(terms.deadline) as opened:
@@ -315,7 +315,7 @@ def _prepare_generation(
     made: bool,
     master: LockedBuffer | None = None,
 ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
-    """A new generation's header and master key; its proposed header and its key, which is wiped, are on disk.
+    """Write a new generation's proposed header and its key, and wipe the key. Return the header and master key.
 
     Args:
         master: by default a new one.
@@ -354,7 +354,7 @@ def _replace(
     deadline: Deadline,
     progress: OnProgress,
 ) -> list[VaultHeader]:
-    """Copy everything to the new generation and put it in force, while no process can write to the old one.
+    """Copy everything into the new generation and commit it, while writes to the old one are blocked.
 
     Returns:
         The headers of the generations that were removed.
@@ -378,7 +378,7 @@ def _replace(
 
 
 def _discard_generation(home: VaultDirectory, header: VaultHeader) -> bool:
-    """Remove a generation unless it is in force: an interrupt may come right after the commit.
+    """Remove a generation unless it is the current one: an interrupt may come right after the commit.
 
     Returns:
         Whether it is removed, so that its key opens nothing.

@@ -4,10 +4,10 @@
 
 - a key file's key, if that file is in the vault's directory
 - the key that an OS store keeps, encrypted under another key of that store, if it has one.  The embedded vault has one
-  (`ValueCipher.derive_records_key`), so the records that are sealed in it open even if an older copy of it was put
+  (`ValueCipher.derive_records_key`), so the records that are encrypted in it open even if an older copy of it was put
   back, which lacks their own keys.
 
-A vault of a released version gets its copy at its next write.  The first is put right as soon as the copy has served.
+A vault of a released version gets its copy at its next write.  The original is restored as soon as the copy is used.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def write(home: VaultDirectory, header: VaultHeader, spare: LockedBuffer, *, pro
 
     Args:
         spare: see `build_spare_key`; it is wiped.
-        proposed: whether the header is not in force yet, so that another process may remove its files at any moment.
+        proposed: whether the header is not committed yet, so that another process may remove its files at any moment.
     """
     copy = encode_copy(header, spare.view)
     try:
@@ -112,7 +112,7 @@ def add_missing_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> 
 
 
 def renew(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
-    """Make the copy anew if it is damaged; see `add_missing_copy`."""
+    """Recreate the copy if it is damaged; see `add_missing_copy`."""
     home = access.home
     found = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
     if found is None or found[0] != header:
@@ -137,10 +137,10 @@ def read(home: VaultDirectory, name: str) -> tuple[VaultHeader, LockedBuffer] | 
 
 
 def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
-    """The copy of the header in force, which itself is damaged or missing."""
+    """The copy of the current header, which itself is damaged or missing."""
     names = os.listdir(home.path)
     databases = [name[:-3] for name in names if parse_generation(name) and name.endswith(".db")]
-    # A proposal means that a generation is not in force yet; a first one may outlive a process that was killed.
+    # A proposal means that a generation is not committed yet; a first one may outlive a process that was killed.
     ready = [name for name in databases if f"{name}.header" not in names] or (
         databases if "vault.header" in names else []
     )
@@ -153,7 +153,7 @@ def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
 
 
 def is_damaged(home: VaultDirectory) -> bool:
-    """Whether the copy of the header in force is there, and cannot serve."""
+    """Return whether the current header's copy exists but is unusable."""
     current = home.read()
     if current is None or not home.has(format_copy_name(current.header)):
         return False  # the next write makes it
@@ -168,7 +168,7 @@ def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEn
         f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
         BestPracticeWarning,
     )
-    with suppress(StoreError, OSError):  # a home that cannot be written to, or a writer at work: another time
+    with suppress(StoreError, OSError):  # a home that cannot be written to, or a busy writer: try again next time
         engine.set_deadline(Deadline(0))
         with engine.writing():  # a rekey needs the lock that this holds
             if home.identity() == current.identity:
@@ -203,7 +203,7 @@ def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedB
 def recover_stored_key(
     home: VaultDirectory, store: Store, header: VaultHeader, terms: Terms
 ) -> Flow[LockedBuffer | None]:
-    """The key that a store should have, and has lost, if the store can open the copy of it."""
+    """Recover a key that the OS store has lost from the header's copy, if the store can decrypt it."""
     found: tuple[VaultHeader, LockedBuffer] | None = yield Work(
         lambda: read(home, format_copy_name(header)), terms.deadline
     )

@@ -116,7 +116,7 @@ class VaultDirectory:
             )
 
     def read(self) -> CurrentHeader | None:
-        """The header in force, or ``None`` if there has never been a vault.
+        """The current header, or ``None`` if there has never been a vault.
 
         Raises:
             CorruptError: the header is damaged, or missing while its database exists.
@@ -183,7 +183,7 @@ class VaultDirectory:
             raise translate(error, path) from None
         for name in names:
             # In this order, because another process may be making a vault: it removes a proposal only after its
-            # header has come into force, or after its database is removed.
+            # header has been committed, or after its database is removed.
             if (
                 parse_generation(name)
                 and name.endswith(".db")
@@ -204,11 +204,11 @@ class VaultDirectory:
         make_directory(self.path, FAILURES)
 
     def propose(self, header: VaultHeader) -> None:
-        """Write ``header`` to disk under its generation's name; it is not in force yet."""
+        """Write ``header`` to disk under its generation's name; it is not committed yet."""
         create_private(self.file(_proposal_name(header)), encode_header(header), FAILURES)
 
     def commit_first(self, header: VaultHeader) -> bool:
-        """Put a proposed header in force if there is none yet; ``False`` if another process was faster."""
+        """Commit a proposed header if the vault has none yet. Returns ``False`` if another process was faster."""
         from ...system.files.exchange import rename_no_replace, sync_directory
 
         try:
@@ -222,10 +222,10 @@ class VaultDirectory:
         return True
 
     def commit_over(self, header: VaultHeader, before: VaultHeader) -> None:
-        """Replace the header in force with a proposed one.
+        """Replace the current header with a proposed one.
 
         Args:
-            before: the one in force.  It becomes a proposal, so that the next rekey removes its generation if this
+            before: the current header.  It becomes a proposal, so that the next rekey removes its generation if this
                 process is killed.
         """
         from ...system.files.exchange import replace, sync_directory
@@ -288,7 +288,7 @@ class VaultDirectory:
 def read_key_file(path: str) -> LockedBuffer | None:
     """The 32 bytes of a key file, in locked memory; ``None`` if there is no such file.
 
-    A line end after them is no part of the key: editors add one to every file that they save.
+    A newline after them is no part of the key: editors add one to every file that they save.
 
     Raises:
         AccessDeniedError: others may read it.

@@ -174,7 +174,7 @@ class VaultKeys:
             yield Work(lambda: self._write_key_file(header.key_file, key, made=made), terms.deadline)
 
     def _check_key_path(self, path: str) -> None:
-        """Refuse a name that the vault gives to its own files: a rekey would remove it with those of old generations.
+        """Reject a name that the vault gives to its own files: a rekey would remove it with those of old generations.
 
         Raises:
             ArgumentValueError: it is one.
@@ -197,14 +197,14 @@ class VaultKeys:
             self._created_key_files.add(name)
 
     def withdraw(self, header: VaultHeader, terms: Terms) -> Flow[None]:
-        """Remove what `store` put outside the vault's directory, of a generation that will never be in force."""
+        """Remove what `store` put outside the vault's directory, of a generation that will never be committed."""
         if header.key_file in self._created_key_files:
             self._created_key_files.discard(header.key_file)
             discard(header.key_file)
         yield from self.remove(header, terms)
 
     def remove(self, header: VaultHeader, terms: Terms) -> Flow[None]:
-        """Remove what `store` put outside the vault's directory, of a generation that is no longer in force."""
+        """Remove what `store` put outside the vault's directory, of a generation that is no longer current."""
         if header.mode is Mode.SEALED:
             try:
                 yield from self.os_store().delete(Ref(VAULT, header.entry), terms)
@@ -290,8 +290,8 @@ class VaultKeys:
         return passphrase
 
     def _list_passphrase_forms(self, passphrase: Secret) -> Iterator[Secret]:
-        """A passphrase, and then what it may have been when the vault was made."""
-        others = list_other_unicode_forms(passphrase)  # first: who takes it wipes it
+        """Yield a passphrase, then its other Unicode forms, then the form with a byte order mark."""
+        others = list_other_unicode_forms(passphrase)  # first, because the consumer wipes the passphrase
         yield passphrase
         yield from others
         path = self._home.settings.vault_passphrase_file

@@ -1,7 +1,7 @@
 """Read rows from a damaged SQLite database, which SQLite abandons at the first page that fails authentication. No I/O.
 
 Each page has a Poly1305 tag, and with its key it can also be solved for the change that makes a page fit its tag again.
-So a few wrong bytes in a row are put right, wherever they are in the page.  A page with more damage is read as it is:
+So a few wrong bytes in a row are repaired, wherever they are in the page.  A page with more damage is read as it is:
 ChaCha20 leaves the bytes beside a wrong one right, and the vault's values are authenticated one by one.
 
 Sources: the file format of SQLite (https://sqlite.org/fileformat2.html), RFC 8439, and ``src/cipher_chacha20.c`` of
@@ -26,7 +26,7 @@ _PLAINTEXT_BYTES: Final = 24  # bytes of the first page that are not encrypted
 _PRIME: Final = (1 << 130) - 5
 _CLAMP: Final = 0x0FFFFFFC0FFFFFFC0FFFFFFC0FFFFFFF
 _BLOCK_MODULUS: Final = 1 << 8 * _BLOCK
-_BURST: Final = 6  # wrong bytes in a row that are put right; a wrong solution has a chance of 2^-68
+_BURST: Final = 6  # wrong bytes in a row that are repaired; a wrong solution has a chance of 2^-68
 
 _INDEX, _TABLE, _INNER = 10, 13, 2  # kinds of pages with rows: leaves of an index and of a table, and what is above
 _POINTER_MAP_INTERVAL: Final = (
@@ -46,7 +46,7 @@ class DamagedDatabase:
         key: of the pages.
 
     Attributes:
-        damaged: the numbers of pages that could not be put right, or are missing; complete once `rows` has ended.
+        damaged: the numbers of pages that could not be repaired, or are missing; complete once `rows` has ended.
     """
 
     def __init__(self, read: Callable[[int], bytes], count: int, key: LockedBuffer) -> None:
@@ -116,7 +116,7 @@ class DamagedDatabase:
                 continue
 
     def _payload(self, page: bytes, at: int, kind: int) -> bytes:
-        """The bytes of one row, of which the last may be in pages of their own."""
+        """Return one row's bytes, including those in overflow pages."""
         size, at = _read_varint(page, at + (4 if kind == _INNER else 0))
         if kind == _TABLE:
             _, at = _read_varint(page, at)
@@ -209,7 +209,7 @@ def _decrypt_page(raw: bytes, number: int, key: memoryview) -> bytes:
 
 
 def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> bytes | None:
-    """A page as it was written; ``None`` if more is wrong than can be put right.
+    """A page as it was written; ``None`` if more is wrong than can be repaired.
 
     Args:
         number: the page's, from 1.
@@ -244,7 +244,7 @@ def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True)
 
 
 def _is_burst(change: int) -> bool:
-    """Whether the bytes that a change is about are near each other."""
+    """Return whether all changed bits are within `_BURST` consecutive bytes."""
     lowest = (change & -change).bit_length() - 1
     return change.bit_length() - 1 >> 3 < (lowest >> 3) + _BURST
 

@@ -28,7 +28,7 @@ def read_passphrase_file(path: str) -> Secret:
 
 
 def read_passphrase_with_bom(path: str) -> Secret | None:
-    """The same with the byte-order mark, which version 1.3.8 took for a part of it; ``None`` if the file has none."""
+    """Read a passphrase including its byte order mark, as version 1.3.8 did; ``None`` if the file has none."""
     passphrase, marked = _read(path)
     passphrase.wipe()
     return marked

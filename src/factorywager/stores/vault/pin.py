@@ -49,7 +49,7 @@ class KeyModePin:
         return modes[0] if modes else Mode.KEY_FILE
 
     def check(self, mode: Mode) -> None:
-        """Refuse a vault of another mode, or warn of it if the settings do not bind.
+        """Reject a vault of another mode, or warn of it if the settings are not enforced.
 
         Raises:
             AuthenticationError: the settings name another one, or the key of another one.
@@ -66,7 +66,7 @@ class KeyModePin:
         )
 
     def check_new(self, mode: Mode) -> None:
-        """Refuse to make a vault of a mode that the user has excluded.
+        """Reject to make a vault of a mode that the user has excluded.
 
         Raises:
             AuthenticationError: ``FACTORYWAGER_VAULT_MODE`` names another one.
@@ -84,7 +84,7 @@ class KeyModePin:
         return mark is not None and os.path.lexists(mark)
 
     def warn(self, finding: str) -> None:
-        """Warn of a vault that contradicts the settings, and is opened because they do not bind."""
+        """Warn of a vault that contradicts the settings, and is opened because they are not enforced."""
         warn(
             f"the vault in {self._home.path}: {finding}; if this is unexpected, the vault may have been replaced (set "
             f"{VAULT_MODE.variable} to enforce a key mode)",
@@ -96,7 +96,7 @@ class KeyModePin:
         mark = self._marker_path()
         if mark is None or mode not in self.modes() or self.is_enforced():
             return
-        with suppress(StoreError, OSError):  # a home that cannot be written to: the settings do not bind there
+        with suppress(StoreError, OSError):  # a home that cannot be written to: the settings are not enforced there
             make_directory(os.path.dirname(mark))
             create_private(mark, b"")
 

@@ -33,7 +33,7 @@ class LostValue(NamedTuple):
     """An entry whose value is lost.
 
     Attributes:
-        versions: the numbers of earlier values that are still there.
+        versions: the numbers of previous versions that are still there.
     """
 
     ref: Ref
@@ -119,7 +119,7 @@ def lock_page_file(path: str, deadline: Deadline) -> Iterator[PageFile]:
 
 
 def repair_pages(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
-    """Put right what a few wrong bytes have damaged in a database; returns whether there was anything that could be.
+    """Repair the pages of a database that have a few wrong bytes. Returns whether any were repaired.
 
     Args:
         master: its vault's master key.
@@ -194,7 +194,7 @@ def recover_rows(
             case (str(), int(revision)):
                 latest = max(latest, revision)
     engine.execute("update vault set revision = ?", (latest + 1,))
-    # Of an entry whose own row is lost, the last value is the present one, unless that may be lost as well.
+    # Of an entry whose own row is lost, the last value is the current one, unless that may be lost as well.
     present = "0" if source.may_lack_rows(_VERSIONS) else "revision"
     engine.execute(
         "insert into entries select service, name, (select min(written) from versions o where o.service = v.service"  # noqa: S608 - one of two words

@@ -2,14 +2,14 @@
 
 `VaultStore.admin` has the user's actions on the vault as a whole (``admin.py``)::
 
-    init(mode, terms, ask=None) -> Status     make it: Mode.KEY_FILE, Mode.PASSPHRASE or Mode.SEALED
+    init(mode, terms, ask=None) -> VaultState     make it: Mode.KEY_FILE, Mode.PASSPHRASE or Mode.SEALED
     ensure(mode, terms)                       make it unless there is one
-    status(terms) -> Status                   asks for nothing
-    unlock(seconds, terms) -> Status          passphrase mode: the kernel keeps the key for so long
+    status(terms) -> VaultState                   asks for nothing
+    unlock(seconds, terms) -> VaultState          passphrase mode: the kernel keeps the key for so long
     lock(terms) -> bool                       whether the kernel had a key
-    rekey(mode, terms, ask=None, key_file=None) -> Status    a new master key; None keeps the mode
+    rekey(mode, terms, ask=None, key_file=None) -> VaultState    a new master key; None keeps the mode
 
-``ask`` is a function without arguments that returns the *new* passphrase as a `Secret`.  The present one comes from
+``ask`` is a function without arguments that returns the *new* passphrase as a `Secret`.  The current one comes from
 `VaultStore`'s ``passphrase``, or from ``FACTORYWAGER_VAULT_PASSPHRASE_FILE``.
 """
 
@@ -202,7 +202,7 @@ class VaultStore:
         return self.access.read(lambda entries: entries.former(service, names), terms, [])
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
-        """Make an earlier value current again, as a new version; the entry's expiry date stays.
+        """Make a previous version current again, as a new version; the entry's expiry date stays.
 
         Raises:
             NotFoundError: there is no such version, or it is no longer kept.

@@ -17,7 +17,7 @@ ADVICE = "merge its secrets into the vault (see docs/stores/vault.md), then dele
 
 
 def find_strays(home: VaultDirectory, current: VaultHeader) -> list[str]:
-    """The names of databases that may have entries which the one in force lacks."""
+    """The names of databases that may have entries which the current one lacks."""
     return [
         name
         for name in sorted(os.listdir(home.path))
@@ -38,10 +38,10 @@ def reject_conflicting_copies(home: VaultDirectory, current: VaultHeader) -> Non
 
 
 def sweep(home: VaultDirectory, before: VaultHeader, after: VaultHeader) -> list[VaultHeader]:
-    """Remove what killed processes have left of generations that are not in force.
+    """Remove what killed processes have left of generations that are not current.
 
     Returns:
-        The headers of those that never were.
+        The headers of the generations that were proposed but never committed.
     """
     stale = []
     for generation in home.list_other_generations(before.generation, after.generation):

@@ -1,4 +1,4 @@
-"""The vault's formats: its header, its keys, and the sealing of one value into one row.  No I/O.
+"""The vault's formats: its header, its keys, and the encryption of one value into one row.  No I/O.
 
 The header is text, so that a person can see which key opens the vault::
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 STORE = "vault"  # as `--store` and errors spell it
-FORMAT = 1  # of the header, and of how values are sealed
+FORMAT = 1  # of the header, and of how values are encrypted
 KEY_BYTES = 32
 RECORDS = (
     "records"  # ends the names of keys that a vault has without storing them: see `ValueCipher.derive_records_key`
@@ -318,7 +318,7 @@ def stretch(passphrase: memoryview, header: VaultHeader) -> LockedBuffer:
 
 
 def _derive(master: LockedBuffer, purpose: bytes) -> LockedBuffer:
-    """A key that follows from the master key, written straight into locked memory.
+    """A key derived from the master key, written straight into locked memory.
 
     `hmac` would load faster, and would leave the key in Python's memory, which nothing zeroes.
     """
@@ -364,7 +364,7 @@ class ValueCipher:
         """The value, decrypted straight into locked memory: this process has no other copy of it.
 
         Raises:
-            CorruptError: the row is damaged, or was sealed for another entry, revision or vault.
+            CorruptError: the row is damaged, or was encrypted for another entry, revision or vault.
         """
         size = len(sealed) - _NONCE_BYTES - _TAG_BYTES
         value = LockedBuffer(max(size, 0))
@@ -387,7 +387,7 @@ class ValueCipher:
         return value
 
     def derive_records_key(self, ref: Ref) -> LockedBuffer:
-        """A key that follows from the vault's own, as 64 hexadecimal digits: every backup of the vault has it."""
+        """A key derived from the vault's own, as 64 hexadecimal digits: every backup of the vault has it."""
         key = _derive(self._key, b"".join((b"key ", *map(_prefix_length, ref))))
         try:
             return encode_hex_key(key)

@@ -77,11 +77,11 @@ class AsyncBus(Bus):
     # --- the steps of a call, for callers that need no task to wait for it --------------------------
 
     def accepts(self, calls: int) -> bool:
-        """Whether no task waits for a turn, and the bus accepts so many more calls from us."""
+        """Whether this many calls can be sent now: no task is queued, and the bus has room for them."""
         return not self._queue and self._has_room(calls)
 
     def send(self, calls: Sequence[MethodCall]) -> Exchange:
-        """Write calls; the caller has the turn.  `forget` the exchange when it is settled, or not waited for.
+        """Write calls for which the caller has its turn. Call `forget` on the exchange when done with it.
 
         Raises:
             UnavailableError: the connection is closed, or the parent process's.
@@ -109,7 +109,7 @@ class AsyncBus(Bus):
         except BaseException:
             if (wakeup, calls) in self._queue:
                 self._queue.remove((wakeup, calls))
-            else:  # this task was let in, and no longer wants to be
+            else:  # this task got its turn but no longer wants it
                 self._expected -= calls
             self._wake_waiters()
             raise
@@ -149,7 +149,7 @@ class AsyncBus(Bus):
         self._on_loop(partial(self._end, make_closed_error()))
 
     def _on_loop(self, act: Callable[[], None]) -> None:
-        """Do it now if the loop does not run, or runs this; else in its next turn: another thread must not."""
+        """Call a function now if that is safe on this thread; otherwise schedule it on the loop's thread."""
         if self._loop.is_running() and asyncio._get_running_loop() is not self._loop:
             with contextlib.suppress(RuntimeError):  # the loop was closed meanwhile
                 self._loop.call_soon_threadsafe(act)

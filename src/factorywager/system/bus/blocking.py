@@ -164,7 +164,7 @@ class BlockingBus(Bus):
                     self._wait_for_reader(deadline)
                 if done():
                     return
-                self._reading = True  # before the look: see `_end`
+                self._reading = True  # set before checking `closed`: see `_end`
                 if self.closed:
                     self._reading = False
                     raise make_disconnected_error()

@@ -23,7 +23,8 @@ class UnverifiedServerError(Exception):
 
 
 class TlsPolicy(NamedTuple):
-    """
+    """What a database server must prove before it is sent a password.
+
     Attributes:
         ca: a PEM file, a directory or PEM text.  If set, the server's certificate must chain to it in every mode that
             uses TLS.  Otherwise, `TlsMode.VERIFY_FULL` uses the system's CAs.

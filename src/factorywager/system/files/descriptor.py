@@ -185,7 +185,7 @@ WRITING: Final = os.O_WRONLY | os.O_RDWR  # one of them is in the flags of each 
 BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"  # of UTF-8
 
 _MAX_WAIT: Final = 1.0  # seconds; Python handles a signal that comes just before a wait only after it
-_SELECTABLE: Final = 1024  # select(2) refuses descriptors from there on (FD_SETSIZE)
+_SELECTABLE: Final = 1024  # select(2) rejects descriptors from this number on (FD_SETSIZE)
 
 
 def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[int, int]:
@@ -340,7 +340,7 @@ def read_from(path: str, number: int) -> None:
 
 
 def redirect_to_null(*numbers: int) -> None:
-    """Put the null device in the place of these descriptors: this process holds nothing of its caller's there.
+    """Redirect these descriptors to the null device, so this process holds none of its caller's files.
 
     Raises:
         OSError: it cannot be opened.

@@ -121,14 +121,14 @@ class FileDraft(NamedTuple):
             raise self._translate_error(error) from None
 
     def _compare_and_replace(self, expected: bytes) -> None:
-        """Without an exchange: a change between this look and the rename, within microseconds, is lost."""
+        """Fall back to compare and rename. A change in the microseconds between the two is lost."""
         if os.path.islink(self.path) or self._read(self.path) != expected:
             self.remove()
             raise self._make_conflict_error()
         replace(self.at, self.path)
 
     def place(self) -> None:
-        """Put the draft where there is no file.
+        """Move the draft to its path, where no file may exist yet.
 
         Raises:
             ConflictError: there is one by now.
@@ -205,7 +205,7 @@ class FileDraft(NamedTuple):
     def _holds_foreign_version(
         self, draft_data: bytes, file_data: bytes | None, source: ContentMatcher, target: ContentMatcher
     ) -> bool:
-        """Whether a process was killed between the exchange and the look, and what came out is another program's.
+        """Whether the draft holds another program's version, because we were killed right after the exchange.
 
         Raises:
             ConflictError: see `recover`.
@@ -369,7 +369,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
 
 
 def _restrict_ownership(descriptor: int, within: Permissions, like: os.stat_result | None = None) -> int:
-    """Give a draft the owner and the group of before; returns the permissions that it may have.
+    """Give a draft the original owner and group, and return the permissions that it may have.
 
     Where they cannot be given, only the owner may use it.
     """

@@ -39,7 +39,7 @@ def acquire(
     except BaseException:
         held.close()
         raise
-    get_abandoned_calls()  # `run_after_abandoned_calls` is for who closes it
+    get_abandoned_calls()  # create the list now, so that whoever closes the lock can use `run_after_abandoned_calls`
     return held
 
 

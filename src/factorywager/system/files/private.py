@@ -31,7 +31,7 @@ def make_directory(path: str, failures: FileErrors = PLAIN) -> None:
 
 
 def _check_sudo_caller(path: str, failures: FileErrors) -> None:
-    """Have root make nothing in the home of sudo's caller, who could not use it: macOS and ``sudo -E`` leave HOME.
+    """Stop root from creating files in the home of sudo's caller: macOS and ``sudo -E`` keep HOME.
 
     Raises:
         AccessDeniedError: the first directory that is there is the caller's.
@@ -174,7 +174,7 @@ def create_private(path: str, data: bytes | memoryview, failures: FileErrors = P
 
 
 def _open_to_read(path: str) -> int:
-    """Windows refuses to open a file in the moment in which another thread or program gives it its name."""
+    """Open a file for reading, with retries on Windows, which denies access while it is being renamed."""
     if os.name == "nt":
         for _ in range(_TRIES):
             try:
@@ -217,7 +217,7 @@ def read_private(path: str, into: memoryview, failures: FileErrors = PLAIN) -> o
 
 
 def check_private(path: str, failures: FileErrors = PLAIN) -> None:
-    """Refuse a file that others may use.
+    """Reject a file that other users can access.
 
     Raises:
         FileNotFoundError: there is none.

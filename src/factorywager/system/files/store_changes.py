@@ -26,7 +26,7 @@ def list_keyring_directories(environment: Mapping[str, str] = os.environ) -> lis
 
 
 def mark_change() -> None:
-    """Touch the file, if there is one: without it, no hook looks."""
+    """Touch the change marker, if it exists. Without it, no shell hook is watching."""
     path = changes_path()
     if path is not None:
         try:

@@ -76,7 +76,7 @@ def open_atomic(
 
 
 def flush_and_drop_cache(descriptor: int) -> None:
-    """Have the disk take what was written to a file, so that the next read asks the disk, where the system can.
+    """Flush a file and, where possible, drop it from the page cache, so the next read is from disk.
 
     Raises:
         OSError: it does not take it.

@@ -184,7 +184,7 @@ def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
 
 
 def close_other_descriptors(descriptor: int) -> None:
-    """Close what else a forked process has from us: somebody may wait for its end."""
+    """In a forked child, close all other inherited descriptors: a reader may be waiting for them to close."""
     if sys.platform == "win32":
         raise NotImplementedError
     redirect_to_null(0, 1, 2)

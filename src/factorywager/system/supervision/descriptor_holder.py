@@ -81,7 +81,7 @@ class DescriptorHolder:
                 raise _make_helper_error() from None
 
     def close(self) -> None:
-        """Return when its paths lead nowhere any more."""
+        """Kill the helper process, and return once its ``/proc`` paths are gone."""
         self._process.kill()
         self._process.wait()
         self._socket.close()

@@ -91,7 +91,7 @@ class MemoryFiles:
         return f"{self.directory}{number}"
 
     def hand_over(self) -> None:
-        """Let inherited ones last as long as the program that this process becomes."""
+        """Make the descriptors inheritable, so that they survive the exec of the program."""
         for descriptor in self._descriptors.values():
             os.set_inheritable(descriptor, True)
 
@@ -123,7 +123,7 @@ class FileLink:
         self._held = run_after_exit(self._remove)
 
     def show(self, text: bytes) -> None:
-        """Give this to every program that opens the path from now on.
+        """Serve these contents to every program that opens the path from now on.
 
         Raises:
             ConflictError: something else is at the path.

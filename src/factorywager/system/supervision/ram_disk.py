@@ -31,7 +31,7 @@ _TRIES: Final = 3  # to eject it: something may look at the volume at that momen
 
 
 def mount(folder: str) -> None:
-    """Have a folder of ours in memory from now on.
+    """Mount a new RAM disk at one of our folders.
 
     Raises:
         PlatformError: that is not possible.

@@ -72,7 +72,7 @@ class OutputRelay:
         self._thread.start()
 
     def finish(self) -> bool:
-        """The program has ended: carry what is there.  Returns whether that was all: nothing else holds the stream."""
+        """Relay the pending output after the program exits. Return whether no other process holds the stream."""
         assert self._thread is not None
         os.write(self._stopped, b".")
         self._thread.join()

@@ -82,7 +82,7 @@ class Supervisor:
                     self._start(program, mask, inherited is signal.SIG_IGN, witness)
                 for relay in self.relays:
                     relay.start()
-                for number in unhandled:  # see `witness`
+                for number in unhandled:  # see `SignalWitness`
                     signal.signal(number, keep_pending)
                 status = self._wait(signals, witness)
                 self._end_descendants(signals)
@@ -119,7 +119,7 @@ class Supervisor:
             signal_own_group(number)
 
     def relay_in_background(self) -> None:
-        """Leave a process behind for what the program has left behind: it writes to our streams, maybe for long."""
+        """Fork a process that relays output from the program's surviving descendants, however long they run."""
         if self._left:
             fork_child(self._relay_remaining, bound=False)
 

@@ -78,7 +78,7 @@ class TerminalSession:
             fcntl.ioctl(self._inner, termios.TIOCSCTTY, 0)
             child = fork_child(lambda: self._become(started, program, everything, mask))
             with suppress(OSError):
-                os.setpgid(child, child)  # by the first of the two
+                os.setpgid(child, child)  # parent and child both do this, whichever runs first
             started.release()
             os.write(write, _PID.pack(child))
             self._lead(child)

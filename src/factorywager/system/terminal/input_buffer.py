@@ -97,7 +97,7 @@ class InputBuffer:
         return self._buffer
 
     def clear(self) -> None:
-        """Begin anew."""
+        """Discard the input so far."""
         self._truncate(0)
         self._sequence.clear()
         self.pasted = self._in_paste = self._literal = False

@@ -39,7 +39,7 @@ class Target(Protocol):
     def options(self) -> Mapping[str, Any]: ...
 
     def renew(self) -> str:
-        """Have it accept one new value, and no other; returns that."""
+        """Make the target accept one new value and no other, and return that value."""
         ...
 
     def accepts(self, value: str) -> bool:
@@ -159,7 +159,7 @@ class DriverConformance:
         if new != old and not driver.facts.at_once:  # then it forgets nothing: it has the only copy
             run(driver.install(old, new))
             run(driver.revoke(new, old, sessions=False))
-        with suppress(ConflictError):  # what cannot be installed again is taken back
+        with suppress(ConflictError):  # what cannot be installed again is rolled back
             _run_to_end(rotations, journal)
         assert not any(each.unfinished for each in run(rotations.journals()))
         rotations.close()
@@ -233,7 +233,7 @@ def _wait_for_verdict(driver: Driver, value: Secret, wanted: bool) -> bool:
 def changing(
     make: Make, verb: str, *, before: Callable[[], object] | None = None, after: Callable[[], object] | None = None
 ) -> Make:
-    """Makes drivers with which something happens when they are asked for a verb first."""
+    """Return a driver factory that runs hooks around the first call of one method."""
 
     def making(name: str, means: Means) -> Flow[Driver]:
         driver: Any = yield from make(name, means)

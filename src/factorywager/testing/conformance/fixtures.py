@@ -68,7 +68,7 @@ def keeps(store: Store, ability: type) -> bool:
 
 
 def needs(ability: type) -> Callable[[T], T]:
-    """For a test of an ability: on a store without it, the test is that the facade refuses, and gives the reason."""
+    """Mark a test as needing a capability. Without it, the test checks that the facade fails with the reason."""
 
     def decorate(test: T) -> T:
         @wraps(test)
@@ -98,7 +98,7 @@ def shares_places(store: Store) -> bool:
 
 
 def assert_refused(secrets: Caller, service: str, name: str) -> None:
-    """Another entry is in this one's place: every verb reports that, and changes nothing."""
+    """Assert that every operation reports a conflicting entry, and changes nothing."""
     for verb in (secrets.get, secrets.delete, secrets.exists, partial(secrets.set, value="two")):
         with pytest.raises(ConflictError) as caught:
             verb(service, name)

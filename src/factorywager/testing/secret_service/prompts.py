@@ -36,7 +36,7 @@ class Prompts:
         self._waiting: dict[str, tuple[str, Callable[[], Variant]]] = {}
 
     def add(self, path: str, dialog: str, act: Callable[[], Variant]) -> str:
-        """Add a prompt that does ``act``; returns its path.  Without a ``dialog`` it completes silently."""
+        """Add a prompt that runs an action, and return its path. Without a ``dialog`` it completes silently."""
         self._waiting[path] = (dialog, act)
         return path
 

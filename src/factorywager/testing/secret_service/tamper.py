@@ -34,7 +34,7 @@ def damaged(reply: Message, serial: int, faults: Faults, member: str) -> tuple[b
 
 
 def damage(reply: Message, serial: int, fault: Fault) -> bytes:
-    """A reply with one thing wrong."""
+    """Return a reply with one defect."""
     match fault:
         case Fault.WRONG_SIGNATURE:
             # types that no method of the interface returns

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 _MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
 
-# Details about an entry, in stores that keep former values, and in others.
+# Details about an entry, in stores that keep previous versions, and in others.
 _DETAILS: Final = {
     RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
     RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),

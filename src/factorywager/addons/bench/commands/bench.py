@@ -66,7 +66,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
 
 
 def _report_dry_run(session: Session, options: Options, bench: Bench) -> Result[Benchmark]:
-    """The report of a dry run, which checks that the store takes the entries, and the folder the picture."""
+    """Report on a dry run, which checks that the entries and the chart could be written."""
     from .. import report
 
     session.run(bench.check_writable())

@@ -47,13 +47,13 @@ class AgentOutput:
         self._omitted = 0
 
     def add(self, data: bytes) -> None:
-        """Take in the next bytes."""
+        """Append the next bytes of output."""
         self._keep(
             b"".join(self._text_masker.feed(self._strip_controls(b"".join(self._raw_masker.feed(data)), last=False)))
         )
 
     def end(self) -> str:
-        """The text; nothing more comes."""
+        """Finish the output, and return its text."""
         rest = self._strip_controls(b"".join(self._raw_masker.end()), last=True)
         self._keep(b"".join([*self._text_masker.feed(rest), *self._text_masker.end()]))
         between = f"\n[{self._omitted:,} bytes omitted]\n".encode() if self._omitted else b""

@@ -53,12 +53,12 @@ def add_length(start: bytes) -> bytes:
 
 
 def auth_request(kind: int) -> bytes:
-    """A server's demand for a login."""
+    """Encode a server's authentication request."""
     return message(AUTHENTICATION, pack("!I", kind))
 
 
 def fatal_error(reason: str, hint: str = "") -> bytes:
-    """The error of a server that lets nobody in; 28000 is for a login that is not authorized (appendix A)."""
+    """Encode a fatal server error; 28000 means invalid authorization (appendix A)."""
     parts = {"S": "FATAL", "V": "FATAL", "C": "28000", "M": reason, "H": hint}
     return message(ERROR, b"".join(f"{kind}{text}\0".encode() for kind, text in parts.items() if text) + b"\0")
 
@@ -74,7 +74,7 @@ def sasl_first(mechanism: str, text: bytes) -> bytes:
 
 
 def md5_response(user: str, secret: str, salt: bytes) -> bytes:
-    """The answer to a request for an MD5 hash, as roles have one whose password is older than version 14."""
+    """Encode the response to an MD5 challenge, used by roles whose password predates version 14."""
     inner = md5((secret + user).encode(), usedforsecurity=False).hexdigest()
     return password(b"md5" + md5(inner.encode() + salt, usedforsecurity=False).hexdigest().encode() + b"\0")
 

@@ -54,7 +54,7 @@ class PasswordProof:
         self.is_given = self.is_accepted = False
 
     def answer(self, demand: bytes) -> bytes | None:
-        """What to send for the body of an authentication message: perhaps nothing; ``None`` when the user is in.
+        """Return the reply to an authentication message, possibly empty; ``None`` once authenticated.
 
         Raises:
             PlatformError: the server wants another kind of login, or one that the policy forbids.

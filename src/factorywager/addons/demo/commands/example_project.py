@@ -91,7 +91,7 @@ class ExampleProject:
         """Write the project's files, and make the vault if one is needed."""
         try:
             self._folder.mkdir(0o700)
-            (self._project / ".git").mkdir(parents=True)  # a project's file in a folder above does not count
+            (self._project / ".git").mkdir(parents=True)  # a manifest in a folder above does not count
             for name, text in _FILES.items():
                 (self._project / name).write_text(text, "utf-8")
         except OSError as error:

@@ -1,6 +1,6 @@
 """`list_fixes`: the fix for each exposure.
 
-A row gets a command only if a rehearsal shows that the command moves its secrets, and the tool can still log in
+A row gets a command only if a dry run shows that the command moves its secrets, and the tool can still log in
 afterwards.  Every other row gets manual steps.  No command depends on the current directory or on an earlier one.
 """
 
@@ -25,7 +25,7 @@ from ....system.files.modes import ignores_modes
 from .dry_runs import FixPlanner, FixPreview, slugify_path
 from .findings import Exposure, ExposureFix, shorten_path
 
-_DRY_RUN_TIMEOUT: Final = 5.0  # for the rehearsals of imports; later projects get their command without one
+_DRY_RUN_TIMEOUT: Final = 5.0  # for the dry runs of imports; later projects get their command without one
 _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})
 
 _RETRY: Final = "Run `fw checkup` again after you have changed that."
@@ -80,7 +80,7 @@ def list_fixes(
     """
     stored = [name for each in exposures if each.kind == "store" for name in each.names]
     adviser = _Adviser(store_option, FixPlanner(stored, protected))
-    with warnings.catch_warnings(action="ignore"):  # those of rehearsals
+    with warnings.catch_warnings(action="ignore"):  # those of dry runs
         # A tool's own file has the first claim to an entry.
         fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
     return [
@@ -185,7 +185,7 @@ class _Adviser:
 
 
 def _find_steps(exposure: Exposure) -> str | None:
-    """The manual steps, if it takes no rehearsal to know that there is no command."""
+    """Return the manual steps, if it is clear without a dry run that no command can help."""
     if exposure.kind == "environment":
         return "Fix the file that exports these variables, or unset them, and open a new shell."
     if exposure.kind == "dotenv" and not exposure.is_in_use:

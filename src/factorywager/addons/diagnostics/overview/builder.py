@@ -76,7 +76,7 @@ class OverviewBuilder:
         self._manifests: list[Manifest] = []  # of the project's folders and profiles
 
     def build(self) -> Flow[Overview]:
-        """Every part.
+        """Run all steps, and build the overview.
 
         Raises:
             FactoryWagerError: one of them fails.
@@ -86,7 +86,7 @@ class OverviewBuilder:
         return self.overview
 
     def list_steps(self) -> Iterator[tuple[str, Flow[None]]]:
-        """Each part, under its name; they are to be run in this order."""
+        """Return the steps by name, in the order in which they must run."""
         yield "entries", self._load_entries()
         yield "the manifest", self._load_project()
         yield "blocked requests", self._load_blocked_requests()
@@ -180,7 +180,7 @@ class OverviewBuilder:
         self._add(refused=found)
 
     def _load_leaks(self) -> Flow[None]:
-        """Values that others may have seen, each with the command that ends them."""
+        """Load the leaked values, each with the command that revokes it."""
         from ....operations.leaks import list_leaks_from_metadata
 
         leaks = yield from list_leaks_from_metadata(self.subject.operations, self._list_own())
@@ -204,7 +204,7 @@ class OverviewBuilder:
         self._add(leaked=present, replaced=replaced)
 
     def _check_team_file(self) -> Flow[None]:
-        """Values in the team's file that a former member could read, have leaked, or differ from the user's."""
+        """Values in the team file that a former member could read, have leaked, or differ from the user's."""
         from ....stores.team import storage
         from ....stores.team.file import STORE
 
@@ -276,7 +276,7 @@ class OverviewBuilder:
         self._add(warnings=[*self.overview.warnings, *(f"{detail}; {hint}" for detail, hint in found)])
 
     def _scan_for_copies(self) -> Flow[None]:
-        """Search the paths that the user has named, and add what stands there."""
+        """Scan the paths that the user specified, and add the copies found there."""
         if not self.subject.paths:
             return
         from ...scan.document import finding_document

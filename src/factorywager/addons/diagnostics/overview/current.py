@@ -24,14 +24,13 @@ def create_overview_builder(
     paths: Sequence[str] = (),
     services: Sequence[str] | None = None,
 ) -> OverviewBuilder:
-    """
-    Args:
+    """Args:
         everywhere, paths: as in `OverviewScope`.
         unused: seconds.
         services: in the place of the session's own.
 
     Raises:
-        ArgumentValueError: the project's file is not valid.
+        ArgumentValueError: the manifest is not valid.
     """
     subject = OverviewScope(
         session.operations,

@@ -55,7 +55,7 @@ class OverviewFields(NamedTuple):
         failures: sources that could not be read, each with the reason.
         warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
         by_hand: entries whose next value a person creates, by that file.
-        due: what the project's file wants replaced, each as a clause.
+        due: what the manifest wants replaced, each as a clause.
         governed: the entries for which that file sets a date.
         leaked: values that others may have seen, each as a clause.
         replaced: the same for values that the entries have no more.
@@ -121,7 +121,7 @@ class Overview(OverviewFields):
 
     @cached_property
     def needing_attention(self) -> Sequence[AttentionItem]:
-        """The entries that need somebody."""
+        """The entries that need attention."""
         return [each for each in self.findings if each.why is not AttentionReason.FREE]
 
     @property
@@ -153,7 +153,7 @@ class Overview(OverviewFields):
 
 
 def add_plaintext_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:
-    """The same, with copies in plain text.
+    """Return the overview with plaintext copies added.
 
     Args:
         findings: as the JSON document of `scan` has them.

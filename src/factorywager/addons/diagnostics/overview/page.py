@@ -47,7 +47,7 @@ _TONES: Final = {AttentionReason.LEAKED: "urgent", AttentionReason.UNUSED: "quie
 
 
 def write_page(path: str, page: str) -> Flow[None]:
-    """Write a page, in place of what the file held.
+    """Write the page, replacing the file's contents.
 
     Raises:
         ArgumentValueError, AccessDeniedError, StorageFullError, PlatformError: as `write_atomically`.
@@ -56,7 +56,7 @@ def write_page(path: str, page: str) -> Flow[None]:
 
 
 def check_page_path(path: str) -> Flow[None]:
-    """Refuse what `write_page` would refuse."""
+    """Raise the errors that `write_page` would raise."""
     yield Work(lambda: check_can_write(os.path.abspath(path)), Deadline(_WRITE_TIMEOUT))
 
 
@@ -131,7 +131,7 @@ class _Page:
         return escape(self._shown(text))
 
     def _render_name(self, text: str) -> str:
-        """A name, which must not reorder what stands around it (HTML, 4.5.24)."""
+        """Render a name so that it cannot reorder the surrounding text (HTML, 4.5.24)."""
         return f"<bdi>{self._escape(text)}</bdi>"
 
     def _render_sentence(self, text: str) -> str:

@@ -87,7 +87,10 @@ def _find_sudo_user(words: Sequence[str], environment: Mapping[str, str]) -> str
 
 
 def is_own(question: CredentialRequest, program: str) -> bool:
-    """Before version 8.5, ssh shows what a server asks without a word of its own: it may look like sudo's question."""
+    """Return false for a non-ssh prompt that comes from ssh.
+
+    Before version 8.5, ssh shows a server's prompt unmarked, so it can look like sudo's.
+    """
     return question.tool.startswith("ssh") or not program.startswith("ssh")
 
 

@@ -24,7 +24,7 @@ def reads(words: Sequence[str]) -> bool:
 
 
 def options(data: bytes) -> Sequence[str]:
-    """The words behind this program's name in cargo's configuration; cargo passes them within the request."""
+    """Return the arguments after this program's name in cargo's config, which cargo passes in the request."""
     return [str(each) for each in _parse_request(data).get("args", ())]
 
 

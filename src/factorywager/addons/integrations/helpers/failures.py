@@ -49,7 +49,7 @@ def _path() -> str | None:
 
 
 def record_failure(tool: str, place: str, error: FactoryWagerError) -> None:
-    """Write a failure down; one that cannot be written is lost, since the tool waits for its answer."""
+    """Record a failure. One that cannot be written is dropped, because the tool is waiting."""
     path = _path()
     if path is None or Settings.current().reason == VERIFICATION_REASON:
         return

@@ -102,7 +102,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
 
 
 def _parse_attributes(data: bytes) -> dict[str, str]:
-    """The attributes; of one that comes several times, the last."""
+    """Parse the attributes. If one is repeated, the last wins."""
     said: dict[str, str] = {}
     for each in data.decode("utf-8", "surrogateescape").split("\n"):
         key, mark, value = each.removesuffix("\r").partition("=")  # as git's own helpers read it

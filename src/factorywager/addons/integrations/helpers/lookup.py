@@ -50,7 +50,7 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
 
 
 def look_up(operations: Operations, service: str, question: CredentialRequest) -> Flow[FoundCredential | None]:
-    """Do what a question wants; ``None`` only if the store was asked, and there is no such entry.
+    """Carry out a tool's request. ``None`` only if the store was queried and has no such entry.
 
     Raises:
         StoreError: the store could not be asked, or did not do it.
@@ -123,7 +123,7 @@ def _store(
 def _erase(
     operations: Operations, service: str, question: CredentialRequest, entries: Sequence[ToolEntry]
 ) -> Flow[FoundCredential | None]:
-    """Erase the value that the tool names and no other: a program that has been open for long may name an old one."""
+    """Erase only the value that the tool specifies, because a long-running program may send an old one."""
     if question.value is None:
         own = [entry for entry in entries if question.user is None or entry.user == question.user]
         for entry in own:

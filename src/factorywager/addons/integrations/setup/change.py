@@ -48,7 +48,7 @@ def expand_home(path: str, home: str) -> str:
 
 
 def split_path_list(paths: str, environment: Mapping[str, str]) -> list[str]:
-    """The paths of a variable that has several: on Windows, which alone has ``APPDATA``, semicolons part them."""
+    """Split a list of paths. The separator is a semicolon on Windows, which is detected by ``APPDATA``."""
     return [path for path in paths.split(";" if environment.get("APPDATA") else ":") if path]
 
 
@@ -140,7 +140,7 @@ def format_json_like(document: Mapping[str, Any], like: str | None) -> str:
 
 
 def setting_conflict_error(path: str, what: str) -> ConflictError:
-    """The error for a file that has a different arrangement in the place of ours."""
+    """Return the error for a file whose existing setting conflicts with ours."""
     return ConflictError(f"cannot update {path}: {what}", hint="change or remove that setting, then try again")
 
 
@@ -183,5 +183,5 @@ class LoginCall(NamedTuple):
 
 
 def expect_output(value: str) -> Callable[[str], bool]:
-    """For a program that prints a value, and at most the end of a line behind it."""
+    """Return a check that the output is exactly this value, with an optional trailing newline."""
     return lambda said: said.rstrip("\r\n") == value.rstrip("\r\n")

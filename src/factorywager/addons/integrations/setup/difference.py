@@ -13,7 +13,7 @@ _VALUE: Final = re.compile(r"([=:]\s*)\S.*")
 
 
 def format_diff(before: str, after: str, signs: str = "-+") -> list[str]:
-    """Lines that begin with ``-`` or ``+``; those that only moved to the side, and bare brackets, are left out."""
+    """Return the ``-`` and ``+`` lines, without indentation-only changes and bare brackets."""
     before, after = _reindent_json(before), _reindent_json(after)
     old, new = ([line.strip().removesuffix(",") for line in text.splitlines()] for text in (before, after))
     written = [line.removesuffix(",").expandtabs(4) for line in after.splitlines()]

@@ -32,7 +32,7 @@ class ChangedFile(NamedTuple):
     after: bytes | None
 
     def difference(self, *, back: bool = False) -> list[str]:
-        """See `difference.format_diff`; of a change that is taken ``back``, the values that return are hidden."""
+        """See `difference.format_diff`. For an undo, the restored values are hidden."""
         if is_executable(self.after or self.before):
             return [f"{'+' if self.after else '-'} (a copy of the FactoryWager launcher)"]
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
@@ -86,7 +86,7 @@ def make_draft(path: str) -> FileDraft:
 
 
 def check_writable(files: Sequence[ChangedFile]) -> None:
-    """Refuse what `write_change` would refuse, as far as that can be known."""
+    """Raise the errors that `write_change` would raise, as far as that can be known."""
     for each in files:
         if each.before is not None:
             make_draft(each.path).check_writable(each.after or b"")
@@ -95,7 +95,7 @@ def check_writable(files: Sequence[ChangedFile]) -> None:
 
 
 def write_change(change: ChangedFile) -> None:
-    """Put one version of a file in the other's place, in one step."""
+    """Replace one version of a file with the other, atomically."""
     path, before, after = change
     if before == after:
         return
@@ -113,7 +113,7 @@ def write_change(change: ChangedFile) -> None:
 
 
 def tool_paths(tool: str, environment: Mapping[str, str] = os.environ, root: str | None = None) -> list[str]:
-    """The tool's files; of links, what they lead to, so that a link stays one.
+    """Return the tool's files with links resolved, so that writing does not replace a link.
 
     Args:
         root: the project's directory, for a tool that is set up for one project.

@@ -110,7 +110,7 @@ class Integrations:
         self._records = JournalReader.of(operations, INTEGRATIONS)
 
     def integrate(self, tool: str, places: Sequence[str]) -> Flow[IntegrationOutcome]:
-        """Set a tool up to ask the store; a rehearsal writes nothing.
+        """Set a tool up to ask the store; a dry run writes nothing.
 
         The tool has to get each login that leaves its files, and what the store already has for it.  If it does not,
         files and entries are as before.  The tool uses the login in its files, so that replaces a stored one.
@@ -168,7 +168,7 @@ class Integrations:
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
         """Remove our setting from a tool's files, and write back its credentials; entries stay.
 
-        A rehearsal writes nothing.
+        A dry run writes nothing.
 
         Raises:
             NotFoundError: the tool is not set up.
@@ -216,7 +216,7 @@ class Integrations:
     # --- within ---------------------------------------------------------------------------------
 
     def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
-        """Store what leaves the files.
+        """Store the credentials that are removed from the files.
 
         Args:
             earlier: gets the former value of each entry that is written.
@@ -269,7 +269,7 @@ class Integrations:
         calls: Mapping[ToolLogin, Sequence[LoginCall]],
         warnings: Sequence[str],
     ) -> Flow[list[Verification]]:
-        """Store what leaves the files, write them, and have the tool ask for it; or leave everything as it was."""
+        """Store the credentials, rewrite the files, and verify that the tool gets them; or change nothing."""
         files = list_changes(before, after)
         journal: Journal[IntegrationRecord] | None = None
         ledger = yield from self._open_writer()
@@ -311,7 +311,7 @@ class Integrations:
             self._close(ledger)
 
     def _recover(self, tool: str) -> Flow[None]:
-        """Take back what a killed process has left of a change: the tool may never have got its logins."""
+        """Roll back a change that a killed process left unfinished, since it may never have been verified."""
         if not any(map(partial(_is_interrupted, tool), (yield from self._records.journals()))):
             return
         ledger = yield from self._open_writer()
@@ -335,7 +335,7 @@ class Integrations:
             self._close(ledger)
 
     def _open_writer(self) -> Flow[JournalWriter[IntegrationRecord]]:
-        """The ledger, after what a killed process left beside the files has been removed."""
+        """Open the journal writer, and remove the files that a killed process left behind."""
         ledger = yield from self._records.open_writer()
         try:
             for journal in (yield from ledger.journals()):
@@ -357,7 +357,7 @@ def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:
 
 
 def _restore_files(files: Sequence[ChangedFile]) -> None:
-    """The credentials return before our setting goes."""
+    """Restore the files. The credentials are written back before our setting is removed."""
     for each in reversed(files):
         make_draft(each.path).remove()
         write_change(each)

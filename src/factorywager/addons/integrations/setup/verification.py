@@ -59,12 +59,12 @@ class LoginVerifier:
             self._environment[STORE.variable] = store
 
     def plan(self, login: ToolLogin, calls: Sequence[LoginCall]) -> Verification:
-        """The first of these calls whose program is there."""
+        """Plan the first of these calls whose program is installed."""
         call = next((each for each in calls if not each.checks and self._find_program(each)), calls[-1])
         return Verification(describe_login(login), _describe_call(call), False)
 
     def verify(self, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Verification]:
-        """Have the tool ask, in the first way that there is.
+        """Make the tool request its credentials, using the first available call.
 
         Raises:
             LockedError: the store opens only for a person.
@@ -136,7 +136,7 @@ class LoginVerifier:
 
 
 def describe_login(login: ToolLogin) -> str:
-    """A login, for people."""
+    """Describe credentials for a message."""
     return f"{login.user} of {login.entry}" if login.user else login.entry
 
 

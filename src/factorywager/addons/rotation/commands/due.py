@@ -184,7 +184,7 @@ def _warn_needs_attention(
 
 
 def _keep_latest_error(session: Session, before: BaseException | None, error: FactoryWagerError) -> FactoryWagerError:
-    """The error to end with; the one before is reported now."""
+    """Report the previous error now, and return the latest one to exit with."""
     if isinstance(before, FactoryWagerError):
         session.output.error(before)
     return error

@@ -55,7 +55,7 @@ class RevocationOutcome(NamedTuple):
 
 
 def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
-    """The earlier values of an entry that may still be valid, without one that it has again."""
+    """Return an entry's previous versions that may still be valid, except its current value."""
     was_locked = not session.unlocker.keys
     known = session.run(leaks.read_leak_records(session.operations))
     kept = session.run(find_previous_versions(session.operations, {ref}, known, asks=True, decrypts=True)).values
@@ -66,7 +66,7 @@ def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
 
 
 def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
-    """Write down that these values are revoked."""
+    """Record that these values are revoked."""
     values = [each.value for each in old if each.value is not None]
     lost = [each.leak for each in old if each.leak is not None]
     session.run(leaks.record_revocation(session.operations, ref, values, int(time.time()), lost))
@@ -75,7 +75,7 @@ def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> 
 def revoke_at_issuer(
     session: Session, ref: Ref, old: Sequence[PreviousVersion], at: str | None, *, yes: bool = False
 ) -> RevocationOutcome:
-    """Send the tokens in old values to issuers that revoke what they are sent, after a question.
+    """After confirmation, send the tokens in old values to their issuers' revocation endpoints.
 
     Args:
         at: the address of the issuer's server, in place of its own.

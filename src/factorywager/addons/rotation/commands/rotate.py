@@ -115,7 +115,7 @@ class Options(DryRunOptions, ReadingOptions):
     )
 
     def check(self) -> None:
-        """Refuse options that would have no effect.
+        """Reject options that would have no effect.
 
         Raises:
             ArgumentValueError: there is one, or no entry is named.
@@ -234,7 +234,7 @@ def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) 
 
 
 def _build_task(session: Session, options: Options, name: str, driver: str | None) -> RotationTask:
-    """The task from the options, completed from the project's file.
+    """The task from the options, completed from the manifest.
 
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.

@@ -67,7 +67,7 @@ _PLUGINS: Final = Plugins("factorywager.drivers", "driver")
 
 
 def detect_driver(value: Secret) -> str | None:
-    """The driver for a value that shows by itself what accepts it: a database's login, or a token of a known issuer."""
+    """Detect the driver from the value itself: database credentials, or a known issuer's token."""
     with suppress(CorruptError):  # it is not text
         for access in find_logins(Secret(value.bytes).reveal()):
             for name, engines in ENGINES.items():

@@ -92,7 +92,7 @@ class AccessKeyDriver(Generated):
         self._clock_skew = 0.0  # seconds by which this machine's clock is ahead of AWS's
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
-        """A second key; one that was made before, and whose answer was lost, goes first."""
+        """Create a second key, after deleting one whose creation response was lost."""
         own, text = parse_stored_key(old), Secret(old.bytes).reveal()
         if own.secret not in text:
             raise CorruptError(
@@ -124,7 +124,7 @@ class AccessKeyDriver(Generated):
     # --- within -------------------------------------------------------------------------------------
 
     def _remove_lost(self, own: StoredKey, user: Mapping[str, str], begun: int) -> Flow[None]:
-        """Delete a key whose answer this rotation has lost: it was made when the rotation began, and never used."""
+        """Delete a key whose creation response was lost: it was created when the rotation began, and never used."""
         listed = yield from self._call_iam("ListAccessKeys", user, own)
         begun -= math.ceil(self._clock_skew) + 1  # both times are whole seconds
         for each in re.findall(r"<member>(.*?)</member>", listed, re.S):
@@ -147,7 +147,7 @@ class AccessKeyDriver(Generated):
         return {"UserName": find_xml_text(found, "UserName")}
 
     def _call_iam(self, action: str, said: Mapping[str, str], own: StoredKey, absent: str = "") -> Flow[str]:
-        """IAM's answer to the admin, or else to the user itself.
+        """Call IAM as the admin, or else as the user itself.
 
         Args:
             absent: an error that means that it was done before.

@@ -64,7 +64,7 @@ class CommandDriver(Generated):
 
     def __init__(self, means: Means, argv: list[str]) -> None:
         super().__init__({name: value for name, value in means.options.items() if name in RECIPE})
-        # the user has typed the command, or allowed the project's file
+        # the user has typed the command, or allowed the manifest
         self._programs = ProjectCommandRunner(means.directory, means.environment, lambda: True)
         self._means = means
         self._argv = argv

@@ -94,7 +94,7 @@ class Generated:
         return secret
 
     def draw(self, old: Secret) -> Secret:
-        """A random value like an old one."""
+        """Generate a random value in the format of the old one."""
         return Secret(generate_random(self._recipe if self._is_given else _infer_hex_recipe(old) or self._recipe))
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:

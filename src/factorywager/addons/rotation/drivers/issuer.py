@@ -45,11 +45,11 @@ class IssuerDriver(Generated):
     # --- for the drivers --------------------------------------------------------------------------
 
     def valid(self, text: str) -> Flow[str]:
-        """An entry's text with the login that is valid: the same text, if it has that."""
+        """Return the entry's text with the currently valid credentials; unchanged if it has them."""
         raise NotImplementedError
 
     def replace(self, identity: str) -> Flow[None]:
-        """Have the server make a new one.
+        """Make the server generate new credentials.
 
         Raises:
             ConflictError, AccessDeniedError: it refuses, and has made none.

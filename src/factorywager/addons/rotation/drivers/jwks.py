@@ -83,7 +83,7 @@ class JwksDriver:
     # --- within -------------------------------------------------------------------------------------
 
     def _change(self, value: Secret, other: Secret | None, is_wanted: bool) -> None:
-        """Put a public key into the set, or take it out; the other one stays, and so does what else is there."""
+        """Add a public key to the set, or remove it. All other keys are kept."""
         document = _parse_jwks(self._read())
         there = {key.get("kid"): key for key in document["keys"]}
         pair = [value] if other is None else [value, other]

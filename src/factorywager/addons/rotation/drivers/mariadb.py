@@ -36,7 +36,7 @@ _SESSIONS: Final = "select id from information_schema.processlist where user = {
 
 
 def find_accounts(session: MariaDbSession, user: str, *passwords: str | None) -> list[MariaDbAccount]:
-    """The accounts of a user, who has one for each host to log in from: those that accept one of these passwords.
+    """Return the user's accounts (one per client host) that accept one of these passwords.
 
     Raises:
         ConflictError: there is none, or it is not known which one is meant, or it logs in by something else too.
@@ -90,15 +90,15 @@ class MariaDbAccount:
         self.kept = [kept for _, kept in ways if kept]
 
     def find(self, password: str) -> str | None:
-        """A password as the server keeps it; ``None`` if it does not accept it."""
+        """Return the server's stored form of a password; ``None`` if the account does not accept it."""
         return next((kept for kept in self.kept if self._plugin.keeps(password, kept)), None)
 
     def other(self, kept: str | None) -> str | None:
-        """A password that it accepts besides this one, as the server keeps it."""
+        """Return the stored form of another password that the account accepts."""
         return next((each for each in self.kept if each != kept), None)
 
     def make(self, password: str) -> str:
-        """A new password, as the server is to keep it."""
+        """Return the stored form for a new password."""
         return self._plugin.make(password, self.kept[0] if self.kept else "")
 
     def accept(self, new: str, old: str | None) -> None:
@@ -116,7 +116,7 @@ class MariaDbAccount:
         self._session.query(f"kill user {quote_string(self._user)}")
 
     def _read_auth_methods(self) -> list[tuple[str, str]]:
-        """Each plug-in that it logs in by, with the password as that keeps it."""
+        """Return each of the account's authentication plugins, with its stored password."""
         ((said,),) = self._session.query(f"show create user {self.label}")
         return _AUTH_METHOD.findall(str(said)) or [(NATIVE, kept) for kept in _NATIVE.findall(str(said))]
 

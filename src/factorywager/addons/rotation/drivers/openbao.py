@@ -100,13 +100,13 @@ class _OpenBaoClient:
     def ask(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, own: Secret | None = None
     ) -> Flow[OpenBaoResponse]:
-        """The cluster's answer to the admin, or else to the value itself."""
+        """Send a request with the admin's token, or else with the rotated token, and return the response."""
         token = self._admin if own is None else Secret(own.bytes).reveal()
         data = None if body is None else json.dumps(body).encode()
         return self._session.ask(method, path, self._means.operations.terms(), data, token=token)
 
     def order(self, path: str, body: Mapping[str, Any], own: Secret | None = None) -> Flow[OpenBaoResponse]:
-        """Have something done.
+        """Send a request that changes something.
 
         Raises:
             StoreError: it was refused.
@@ -206,7 +206,7 @@ class SecretIdDriver(Generated):
         return Secret(str(uuid4()))  # as the server makes them: 122 random bits
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
-        """With the limits and the metadata of the old one."""
+        """Register the new secret ID, with the limits and metadata of the old one."""
         if not (yield from self._look_up(new)):
             said = {} if old is None else (yield from self._look_up(old))
             limits = {name: said[name] for name in ("cidr_list", "token_bound_cidrs") if said.get(name)}

@@ -119,7 +119,7 @@ class RabbitMqDriver(ServerDriver):
         return [each["name"] for each in found if each.get("user") == user]
 
     def _request(self, method: str, path: str, *values: str | None, body: object = None) -> Any:
-        """The answer of the management interface to a login that may change passwords.
+        """Call the management API with credentials that may change passwords.
 
         Raises:
             PlatformError: it refuses; ``native`` is its status.

@@ -73,7 +73,7 @@ class RedisDriver(ServerDriver):
                 session.command("CLIENT", "KILL", "USER", self.login(value).user or "default")
 
     def _set(self, session: RedisSession, value: str, sign: str) -> None:
-        """Have the server accept (``#``) or refuse (``!``) a password, also after it was started anew."""
+        """Add (``#``) or remove (``!``) a password, so that the change survives a restart."""
         user, password = self.login(value)
         try:
             session.command("ACL", "SETUSER", user or "default", sign + sha256(password.encode()).hexdigest())
@@ -88,7 +88,7 @@ class RedisDriver(ServerDriver):
             raise PlatformError(f"the server could not save the change to disk: {error.message}") from None
 
     def _examine(self, session: RedisSession, user: str) -> None:
-        """Refuse a user whose new password would change more than that, or be forgotten.
+        """Reject a user if changing the password would change other settings, or would not persist.
 
         Raises:
             ConflictError: there is none, it needs no password, or the server cannot save it, or has replicas.

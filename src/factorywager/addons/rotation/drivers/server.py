@@ -136,7 +136,7 @@ class ServerDriver(Generated):
             raise ConflictError(f"the server rejected the request, and nothing was changed: {error.message}") from None
 
     def check(self, old: Secret) -> Flow[None]:
-        """Refuse what the server would refuse or forget, before anything is written down.
+        """Raise if the server would reject or not persist the change, before anything is recorded.
 
         Raises:
             ArgumentValueError: the entry may hold more than a password, and no option tells.
@@ -183,7 +183,7 @@ class ServerDriver(Generated):
         """
 
     def open_session(self, value: str, *, leads: bool = False) -> Any:
-        """A session of this value's login, for a ``with`` block, with the first of its hosts that serves; blocks.
+        """Open a session with this value's credentials on the first available host, for ``with``. Blocks.
 
         Args:
             leads: whether to pass over the hosts that follow another one, if there are more.
@@ -234,7 +234,7 @@ class ServerDriver(Generated):
             return False
 
     def open_admin_session(self, *values: str | None) -> Any:
-        """A session that may change the password: the named login's, else the user's own, by a value that works.
+        """Open a session that may change the password: as the configured admin, or else as the user.
 
         Raises:
             ConflictError: none works.
@@ -257,7 +257,7 @@ class ServerDriver(Generated):
 
     @property
     def deadline(self) -> Deadline:
-        """The deadline of one verb."""
+        """The deadline for one driver operation."""
         return Deadline(self._means.operations.timeout)
 
     def login(self, value: str) -> Login:
@@ -328,7 +328,7 @@ class ServerDriver(Generated):
 
 @contextmanager
 def mark_outcome_unknown() -> Iterator[None]:
-    """For what follows a change: a refusal then does not mean that nothing was changed; see `ServerDriver.put`."""
+    """Wrap the steps after a change, where a rejection does not mean that nothing changed; see `ServerDriver.put`."""
     try:
         yield
     except PlatformError as error:

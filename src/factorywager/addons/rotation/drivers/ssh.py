@@ -115,7 +115,7 @@ class SshKeyDriver:
         return Deadline(self._means.operations.timeout)
 
     def _run(self, key: bytes, script: str, *words: str) -> Flow[bool]:
-        """Run a script there; returns whether the key logs in."""
+        """Run a script on the server. Returns whether the key can log in."""
         logs_in: bool = yield Work(partial(self._run_blocking, key, script, words), self._deadline)
         return logs_in
 

@@ -142,7 +142,7 @@ class DownloadBroker(Broker):
     """The broker for `fw run --sandbox`, which adds registry credentials only to downloads.
 
     Args:
-        handed, report: see `DownloadPolicy`.
+        handover, report: see `DownloadPolicy`.
         options: those of `Broker`.
     """
 

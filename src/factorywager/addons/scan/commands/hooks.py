@@ -62,7 +62,7 @@ def _arguments(options: Options) -> list[str]:
 
 
 def _relative_to_work_tree(path: str) -> str:
-    """A path that holds in every work tree: from its top, where git runs hooks, if the file is in it."""
+    """Make a path inside the work tree relative to its root, where git runs hooks, so it works in every one."""
     absolute = Path(path).absolute()
     for top in absolute.parents:
         if (top / ".git").exists():

@@ -214,7 +214,7 @@ def _is_partial(report: ScanReport, options: Options) -> bool:
 
 
 def _mark_leaks_due(session: Session, report: ScanReport) -> list[str]:
-    """Write down what a project's file wants replaced as soon as others may have seen it."""
+    """Record what a manifest wants replaced as soon as others may have seen it."""
     found = find_leaked_entries(report.findings)
     if not found or session.store == FORWARDED:
         return []

@@ -62,18 +62,18 @@ class SyncOptions(ProjectOptions, DryRunOptions):
 
 
 def list_remotes(session: Session) -> Mapping[str, SyncRemote]:
-    """The pairings of the project's file, by name."""
+    """The remotes of the manifest, by name."""
     manifest = current.project(session).manifest
     return read_remotes(manifest, manifest.services[0])
 
 
 @contextmanager
 def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
-    """The pairing of that name, or the only one, with its other store open.
+    """The remote of that name, or the only one, with its other store open.
 
     Raises:
         AccessDeniedError: the project is not allowed: its file would decide where this user's secrets go.
-        ArgumentValueError: the pairing is one of a service with itself.
+        ArgumentValueError: the remote would sync a service with itself.
     """
     pairing = select_remote(list_remotes(session), name)
     Trust().require(current.project(session), "its secrets cannot be synced with a remote")
@@ -100,7 +100,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
 
 
 def build_plan_table(plan: ChangePlan, failed: Mapping[str, FactoryWagerError]) -> Table | None:
-    """The changes of a plan, planned or made, without the entries that are in step."""
+    """The changes of a plan, planned or made, without the entries that are in sync."""
     rows = [
         (plan.label(change.name), describe_change(plan, change), _explain_skip(change, failed) or "-")
         for change in _visible_changes(plan)

@@ -37,7 +37,7 @@ class Options(ProjectOptions):
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
     changed = threading.Event()
     with open_sync(session, options.pairing):
-        session.disable_prompts()  # what is wrong with the project's file is reported by now, and not tried again
+        session.disable_prompts()  # what is wrong with the manifest is reported by now, and not tried again
     if options.push:
         threading.Thread(target=partial(_watch_local_changes, session, changed), daemon=True).start()
     while True:

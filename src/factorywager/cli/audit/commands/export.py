@@ -25,7 +25,7 @@ from ...results import Result
 from ...session import Session
 
 _CURSOR: Final = FileKind("an export cursor", 1 << 10)
-# ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions refuse it
+# ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions reject it
 _FORMAT: Final = StoredFormat("the cursor", 1)
 
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from .documents import AuditRecord
 
 _CHANGING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
-_PAUSE: Final = 0.2  # seconds between two looks for new records
+_PAUSE: Final = 0.2  # seconds between two polls for new records
 _RECORD_FIELDS: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one that describes a process
 
 
@@ -119,7 +119,7 @@ def _matches(session: Session, event: AuditEvent, options: Options) -> bool:
 
 
 def _programs(event: AuditEvent) -> set[str]:
-    """The names of the program, of those above it, and of the one it worked for."""
+    """The names of the program, of its parent processes, and of the program that it acted for."""
     own = str(event.who.get("program", "")).rpartition("/")[2]
     return {own, event.purpose, *event.who.get("parents", ())}
 

@@ -75,7 +75,8 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
 
 
 def _check_log_never_existed(session: Session) -> None:
-    """
+    """Check that a missing log was never created, rather than deleted.
+
     Raises:
         CorruptError: the store has the key of a log that is not there.
     """
@@ -107,7 +108,8 @@ def _read_openbao_checkpoints(session: Session, found: OpenedLog, verdict: LogVe
 def _compare(
     session: Session, found: OpenedLog, kept: Sequence[SignedCheckpoint], where: str, key_file: str | None = None
 ) -> list[str]:
-    """
+    """Compare the log with signed checkpoints, and return the lines that report the result.
+
     Raises:
         CorruptError: the log does not have a checkpoint's records.
         AuthenticationError: a checkpoint's signature is wrong.

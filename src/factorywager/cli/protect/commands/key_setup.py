@@ -72,7 +72,7 @@ def create_key(
     *,
     has_passphrase: bool = True,
 ) -> KeyRecord:
-    """Store a new key with a new recovery sheet, after checking that each way unlocks it."""
+    """Store a new key with a new recovery sheet, after checking that each unlock option works."""
     key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
     ways = [

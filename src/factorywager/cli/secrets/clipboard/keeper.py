@@ -44,14 +44,15 @@ class Clipboard(Protocol):
         ...
 
     def put(self, value: Secret) -> None:
-        """
+        """Put a value on the clipboard.
+
         Raises:
             FactoryWagerError: it cannot be put there.
         """
         ...
 
     def wait(self, seconds: float) -> bool:
-        """Let time pass; returns whether the clipboard can be reached for longer."""
+        """Wait for some seconds, and return whether the clipboard is still reachable."""
         ...
 
     def holds(self, fingerprint: ValueFingerprint) -> bool:

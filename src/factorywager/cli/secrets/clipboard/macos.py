@@ -68,7 +68,8 @@ class MacClipboard:
         self._change_count = 0
 
     def put(self, value: Secret) -> None:
-        """
+        """Put a value on the pasteboard, marked as a secret.
+
         Raises:
             PlatformError: the value is not text, or the pasteboard rejects it.
         """

@@ -79,7 +79,8 @@ class ProgramClipboard:
         self._environment = environment
 
     def put(self, value: Secret) -> None:
-        """
+        """Put a value on the clipboard by running the copy program.
+
         Raises:
             PlatformError: the program fails.
             DeadlineError: it does not end.

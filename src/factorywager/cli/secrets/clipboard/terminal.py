@@ -58,7 +58,8 @@ class TerminalClipboard:
                 self._end = os.pidfd_open(self._shell)
 
     def put(self, value: Secret) -> None:
-        """
+        """Send a value to the terminal's clipboard.
+
         Raises:
             TooLongError: no terminal takes it.
             PlatformError: the terminal cannot be written to.
@@ -71,7 +72,7 @@ class TerminalClipboard:
             self._send(view)
 
     def wait(self, seconds: float) -> bool:
-        """Let time pass.  At logout we let go of the terminal, for which some programs wait."""
+        """Wait for some seconds. Return ``False`` at logout, so that the terminal is released."""
         if self._end is not None:
             return not wait_readable([self._end], Deadline(seconds))
         time.sleep(seconds)

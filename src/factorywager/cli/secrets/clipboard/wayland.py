@@ -98,7 +98,7 @@ class WaylandClipboard:
             ) from None
 
     def wait(self, seconds: float) -> bool:
-        """Let time pass, and hand out the value meanwhile."""
+        """Wait for some seconds, serving the value to programs that paste it."""
         deadline = Deadline(seconds)
         try:
             while not deadline.passed:
@@ -173,7 +173,7 @@ class WaylandClipboard:
             socket.send_fds(self._socket, [message], [descriptor])
 
     def _dispatch(self, deadline: Deadline) -> None:
-        """Take in what comes next, if anything does in time."""
+        """Handle the next events, if any arrive before the deadline."""
         if not select.select([self._socket], [], [], deadline.remaining())[0]:
             return
         data, descriptors, _, _ = socket.recv_fds(self._socket, 4096, 28)  # descriptors: libwayland's MAX_FDS_OUT

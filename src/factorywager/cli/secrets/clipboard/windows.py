@@ -45,7 +45,8 @@ class WindowsClipboard:
         self._changes = 0
 
     def put(self, value: Secret) -> None:
-        """
+        """Put a value on the clipboard, excluded from clipboard history.
+
         Raises:
             PlatformError: another program does not let go of the clipboard, or it cannot be written.
         """

@@ -58,7 +58,7 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
         The outcome, as the end of a sentence.
 
     Raises:
-        PlatformError: there is no clipboard here, or it refuses the value.
+        PlatformError: there is no clipboard here, or it rejects the value.
         DeadlineError: it does not answer.
     """
     kind = choose_clipboard(os.environ)

@@ -107,7 +107,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
     """Store what has changed; the expiry date stays.
 
     Raises:
-        ArgumentValueError: it is no value.
+        ArgumentValueError: the text is not a valid value.
         ConflictError: another program has changed the entry meanwhile, and there is no terminal to ask at.
         CanceledError: the answer was no.
     """

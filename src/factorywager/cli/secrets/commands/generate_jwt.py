@@ -69,7 +69,7 @@ def _generate(operations: Operations, ref: Ref, new_key: Secret, *, force: bool)
         replaced = yield from operations.exists(ref)
         yield from operations.set(ref, new_key)
         return replaced
-    # If the store can create an entry as one step, one of two simultaneous commands is refused.
+    # If the store can create an entry as one step, one of two simultaneous commands is rejected.
     stored = yield from operations.stored().get_or_create(ref, lambda: Secret(new_key.bytes))
     try:
         if stored != new_key:

@@ -86,7 +86,7 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
 
 
 def find_value(session: Session, name: str, version: int | None = None) -> ReadValue:
-    """The value that a name, a reference or a project's variable means, or an earlier one.
+    """Return the value, or a previous version, of a name, a reference or a project's variable.
 
     Raises:
         NotFoundError: there is none.
@@ -116,7 +116,7 @@ def find_value(session: Session, name: str, version: int | None = None) -> ReadV
 
 
 def read_entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:
-    """The value of one entry, or an earlier one; raises what `find_value` raises."""
+    """Return the value of one entry, or a previous version. Raises what `find_value` raises."""
     if version is not None:
         reference = reference._replace(version=version)
     operations = session.operations

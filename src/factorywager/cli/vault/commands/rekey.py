@@ -55,7 +55,8 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
 
 
 def _resolve_mode(options: Options) -> Mode | None:
-    """
+    """Return the key mode that the options imply, or ``None`` to keep the current one.
+
     Raises:
         ArgumentValueError: the options are for different modes.
     """

@@ -23,7 +23,7 @@ STATE_BYTES: Final = _LAYOUT.size + _CHECK_BYTES  # less than a sector, so that 
 
 # The user's options for the log, as bits.
 ON: Final = 1
-REQUIRED: Final = 2  # an operation that cannot be recorded is refused
+REQUIRED: Final = 2  # an operation that cannot be recorded is rejected
 CLEAR_NAMES: Final = 4  # names are not encrypted
 DURABLE: Final = 8  # the record of a change is on the disk before the change is reported as done
 CHOICES: Final = MappingProxyType({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
@@ -88,7 +88,7 @@ def decode(block: bytes) -> LogState | None:
 
 
 def _check_number(block: bytes) -> None:
-    """Refuse the state of a later version, unless only the number is damaged."""
+    """Reject the state of a later version, unless only its version number is damaged."""
     start, number = block[: len(_NAME)], block[len(_NAME) : len(_MAGIC)]
     if start == _NAME and number.isdigit() and decode(_MAGIC + block[len(_MAGIC) :]) is None:
         get_log_format().check_version(int(number))

@@ -53,12 +53,12 @@ def find_string_values(name: str, code: str, at: int) -> Iterator[tuple[int, int
 
 
 def _search_before(pattern: str, code: str, at: int) -> Iterator[re.Match[str]]:
-    """What stands before a place, as far as a person would look."""
+    """Find the matches in the `_MAX_LOOKBEHIND` characters before an offset."""
     return re.compile(pattern).finditer(code, max(0, at - _MAX_LOOKBEHIND), at)
 
 
 def _find_enclosing(begins: Iterable[str], code: str, at: int) -> re.Match[str] | None:
-    """The beginning of the code around a place, if it has one of these forms."""
+    """Return the start of a block or statement that encloses an offset and matches one of these patterns."""
     found = (each for pattern in begins for each in _search_before(pattern, code, at))
     return next((each for each in found if _is_in_scope(code, each.end(), at)), None)
 
@@ -80,7 +80,7 @@ def _find_list_items(written: str, at: int, code: str) -> Iterator[tuple[int, in
 
 
 def _is_in_scope(code: str, begin: int, at: int, *, statements: bool = False) -> bool:
-    """Whether the block or the statement that begins here goes on until there.
+    """Return whether the block or statement that starts at ``begin`` extends to ``offset``.
 
     Args:
         statements: whether other statements of the same block count, too.

@@ -77,7 +77,7 @@ class SettingsClasses:
     def uses(self, node: ast.ClassDef) -> Iterator[EnvRead]:
         """The variables that are read into a class; none if it is no class of settings."""
         if node.name in self._settings or "factorywager.Settings" in self._bases(node):
-            # one within another may get all of its fields from there
+            # a nested settings class may get all of its fields through the outer one
             yield from self._find_field_reads(
                 node, self._read_naming_options(node), (), optional=node.name in self._inner
             )
@@ -170,7 +170,7 @@ def _has_fields(node: ast.ClassDef) -> bool:
 
 
 def _is_scalar_type(kind: str) -> bool:
-    """Whether a library's type is one that a single text fills."""
+    """Return whether a library's type is parsed from a single string."""
     return kind in _SCALAR_TYPES or kind.endswith(("Str", "Url", "Dsn", "Int", "Float", "Bytes"))
 
 

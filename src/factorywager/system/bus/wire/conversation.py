@@ -30,7 +30,7 @@ from .received import MAX_HEADER_SIZE, IncomingMessage, MessageFramer
 BUS_NAME: Final = "org.freedesktop.DBus"
 PROPERTIES: Final = "org.freedesktop.DBus.Properties"
 
-# A bus refuses the 129th unanswered call of a connection by default (dbus-daemon(1), max_replies_per_connection).
+# A bus rejects the 129th unanswered call of a connection by default (dbus-daemon(1), max_replies_per_connection).
 # Calls beyond half of that wait on our side.
 MAX_PENDING_CALLS: Final = 64
 
@@ -224,11 +224,11 @@ class Router:
 
     def __init__(self) -> None:
         self.position = 0
-        self._name = ""  # whose owners are heard
+        self._name = ""  # the bus name whose owners are trusted
         self._owner_query: MethodCall | None = None  # who owns it
-        self._owner_query_serial = 0  # the question's serial
+        self._owner_query_serial = 0  # the serial of `_owner_query`, once it is sent
         self._trusted_senders = {BUS_NAME}
-        self._held: list[IncomingMessage] = []  # what came before the answer, should a bus not keep the order
+        self._held: list[IncomingMessage] = []  # replies that came before the owner was known, if the bus reorders them
         self._frames = MessageFramer()
         self._serial = 0  # the latest call's
         self._pending: dict[int, Exchange] = {}
@@ -269,7 +269,7 @@ class Router:
         return self._frames.has_partial_message
 
     def has_room(self, calls: int) -> bool:
-        """Whether so many more calls may be sent now."""
+        """Whether this many more calls may be sent now."""
         return len(self._pending) + calls <= MAX_PENDING_CALLS
 
     def forget(self, exchange: Exchange) -> None:
@@ -333,7 +333,7 @@ class Router:
                         self.end(subscription, error)
         elif kind in (METHOD_RETURN, ERROR):
             fields = message.fields
-            # A bus names the sender of what it passes on.  Flatpak's proxy names none when it refuses a call itself.
+            # A bus names the sender of what it passes on.  Flatpak's proxy names none when it rejects a call itself.
             sender = fields.get(SENDER, BUS_NAME)
             if sender not in self._trusted_senders:
                 if (

@@ -242,13 +242,13 @@ def marshal_attributes(attributes: Mapping[str, str]) -> bytes:
 
 @lru_cache(maxsize=4096)
 def marshal_text(text: str) -> bytes:
-    """Its length, its bytes, a NUL, and zeros up to the next multiple of 4.  Not for secrets: texts are kept."""
+    """Marshal a string: length, bytes, NUL and padding to 4 bytes. Not for secrets: results are cached."""
     data = text.encode()
     return len(data).to_bytes(4, "little") + data + bytes(4 - len(data) % 4)
 
 
 def marshal_bytes(data: bytes) -> bytes:
-    """Their number, the bytes, and zeros up to the next multiple of 4."""
+    """Marshal a byte array: length, bytes and padding to 4 bytes."""
     return len(data).to_bytes(4, "little") + data + bytes(-len(data) % 4)
 
 
