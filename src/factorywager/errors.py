@@ -107,10 +107,10 @@ class FactoryWagerError(Exception):
 
     def __str__(self) -> str:
         entry = None if self.service is None else "/".join(filter(None, (self.service, self.name)))
-        where = ": ".join(part for part in (self.store, entry, self.message) if part)
+        text = ": ".join(part for part in (self.store, entry, self.message) if part)
         # Bun ends a platform failure's message with the native code, in just this form.
         code = f" (code: {self.native})"
-        return where if self.native is None or code in self.message else where + code
+        return text if self.native is None or code in self.message else text + code
 
     def __reduce__(self) -> tuple[object, ...]:
         # Exception's own pickling loses keyword arguments, and worker pools pickle errors.

@@ -19,7 +19,7 @@ from factorywager.errors import ConflictError, DeadlineError
 from factorywager.flow import Abandonable, Deadline, Flow, Lock, Pause, Work, abandoned_calls, asynchronous, blocking
 from factorywager.flow.wakeup import Wakeup
 from harness.caller import in_threads
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.timing import GRACE
 
 
@@ -408,12 +408,12 @@ def test_cleanup_waits_for_the_abandoned_call_of_a_canceled_task() -> None:
     begun, answered, ended = threading.Event(), threading.Event(), list[bool]()
 
     def wait() -> Flow[None]:
-        yield Work(lambda: begun.set() or answered.wait(PATIENCE), Deadline(PATIENCE))
+        yield Work(lambda: begun.set() or answered.wait(WAIT_TIMEOUT), Deadline(WAIT_TIMEOUT))
 
     async def work() -> None:
         abandoned_calls.get_abandoned_calls()
         task = asyncio.ensure_future(asynchronous.run(wait()))  # in a context of its own, as those of `Gather`
-        await asyncio.to_thread(begun.wait, PATIENCE)
+        await asyncio.to_thread(begun.wait, WAIT_TIMEOUT)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task

@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from .process import PATIENCE
+from .process import WAIT_TIMEOUT
 
 PY = [sys.executable, "-c"]
 
@@ -50,14 +50,14 @@ class Caller:
         if "input" in settings:
             del settings["stdin"]
         return subprocess.run(
-            [*self.prefix, *argv], env=self.env, capture_output=True, timeout=PATIENCE, check=False, **settings
+            [*self.prefix, *argv], env=self.env, capture_output=True, timeout=WAIT_TIMEOUT, check=False, **settings
         )
 
     def shell(self, line: str) -> subprocess.CompletedProcess[bytes]:
         """A line of bash in which ``RUN`` stands for the wrapper."""
         text = line.replace("RUN", shlex.join(self.prefix))
         return subprocess.run(
-            ["bash", "-c", text], env=self.env, capture_output=True, timeout=PATIENCE, check=False, stdin=-3
+            ["bash", "-c", text], env=self.env, capture_output=True, timeout=WAIT_TIMEOUT, check=False, stdin=-3
         )
 
     def start(self, *argv: str) -> subprocess.Popen[bytes]:
@@ -112,7 +112,7 @@ class Screen:
         self._seen = self.text.index(text, self._seen) + len(text)
 
     def _more(self) -> bool:
-        assert select.select([self.descriptor], [], [], PATIENCE)[0], self.text
+        assert select.select([self.descriptor], [], [], WAIT_TIMEOUT)[0], self.text
         try:
             data = os.read(self.descriptor, 1 << 16)
         except OSError:
@@ -129,7 +129,7 @@ def line(process: subprocess.Popen[bytes], wanted: bytes = b"\n") -> bytes:
     """What a process prints up to this text."""
     assert process.stdout is not None
     seen = b""
-    give_up = time.monotonic() + PATIENCE
+    give_up = time.monotonic() + WAIT_TIMEOUT
     while wanted not in seen:
         assert select.select([process.stdout], [], [], max(0.0, give_up - time.monotonic()))[0], seen
         data = os.read(process.stdout.fileno(), 4096)
@@ -152,7 +152,7 @@ def signalled(number: int, *, group: bool = False) -> Callable[[Caller], object]
         process = caller.start(*PY, _TRAP)
         pid = int(line(process).split()[1])
         (os.killpg if group else os.kill)(process.pid, number)
-        rest = process.communicate(timeout=PATIENCE)[0]
+        rest = process.communicate(timeout=WAIT_TIMEOUT)[0]
         return process.returncode, rest.split(), lives(pid)
 
     return behaviour
@@ -162,8 +162,8 @@ def killed(caller: Caller) -> object:
     process = caller.start(*PY, "import os, signal; os.write(1, b'ready %d\\n' % os.getpid()); signal.pause()")
     pid = int(line(process).split()[1])
     process.kill()
-    process.communicate(timeout=PATIENCE)
-    give_up = time.monotonic() + PATIENCE
+    process.communicate(timeout=WAIT_TIMEOUT)
+    give_up = time.monotonic() + WAIT_TIMEOUT
     while lives(pid) and time.monotonic() < give_up:
         os.sched_yield()
     return lives(pid)
@@ -235,7 +235,7 @@ def progress(caller: Caller) -> object:
         seen = line(process, b"50%")
         assert process.stdin is not None
         process.stdin.close()
-        return seen, line(process, b"99%"), process.wait(PATIENCE)
+        return seen, line(process, b"99%"), process.wait(WAIT_TIMEOUT)
 
 
 def ignoring(*words: str) -> Callable[[Caller], object]:
@@ -246,7 +246,7 @@ def ignoring(*words: str) -> Callable[[Caller], object]:
 def nohup(caller: Caller) -> object:
     argv = ["nohup", *caller.prefix, "grep", "SigIgn", "/proc/self/status"]
     done = subprocess.run(
-        argv, env=caller.env, capture_output=True, stdin=subprocess.DEVNULL, timeout=PATIENCE, check=False
+        argv, env=caller.env, capture_output=True, stdin=subprocess.DEVNULL, timeout=WAIT_TIMEOUT, check=False
     )
     return bool(int(done.stdout.split()[-1], 16) & 1)
 
@@ -274,7 +274,7 @@ os.kill(0, signal.SIGUSR1); select.select([], [], [], 0.2); os.write(1, b"end")
 """
     process = subprocess.run(
         [*caller.prefix, *PY, "import signal; signal.signal(signal.SIGUSR1, signal.SIG_DFL)\n" + code],
-        env=caller.env, capture_output=True, timeout=PATIENCE, check=False, start_new_session=True,
+        env=caller.env, capture_output=True, timeout=WAIT_TIMEOUT, check=False, start_new_session=True,
         stdin=subprocess.DEVNULL,
     )  # fmt: skip
     return process.stdout
@@ -288,7 +288,7 @@ def left_behind(caller: Caller) -> object:
         stdout=subprocess.PIPE, stdin=subprocess.DEVNULL, pass_fds=[read],
     )  # fmt: skip
     os.close(read)
-    status = process.wait(PATIENCE)
+    status = process.wait(WAIT_TIMEOUT)
     os.write(write, b"\n")
     os.close(write)
     assert process.stdout is not None

@@ -8,9 +8,9 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from factorywager.testing.waiting import PATIENCE, eventually
+from factorywager.testing.waiting import WAIT_TIMEOUT, eventually
 
-__all__ = ["PATIENCE", "Process", "eventually"]
+__all__ = ["WAIT_TIMEOUT", "Process", "eventually"]
 
 
 def interruptible() -> None:
@@ -60,7 +60,7 @@ class Process:
     def close_stdin(self) -> None:
         self._popen.stdin.close()
 
-    def wait_for_line(self, text: str, *, within: float = PATIENCE) -> str:
+    def wait_for_line(self, text: str, *, within: float = WAIT_TIMEOUT) -> str:
         """The first line that contains ``text``, or a failure that shows what was printed instead."""
         give_up = time.monotonic() + within
         with self._news:
@@ -73,7 +73,7 @@ class Process:
                     raise AssertionError(f"{self.argv[0]} printed no {text!r}:\n" + "\n".join(self.lines + self.errors))
                 self._news.wait(min(left, 0.5))
 
-    def wait(self, *, within: float = PATIENCE) -> int:
+    def wait(self, *, within: float = WAIT_TIMEOUT) -> int:
         """Its exit status, with all its output read."""
         status = self._popen.wait(within)
         for reader in self._readers:

@@ -19,7 +19,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.model import Ref, Secret
 
 from .made_up import DETAILS, overview
-from .process import PATIENCE
+from .process import WAIT_TIMEOUT
 
 VALUE = "made-up-9Xc4bY81-鍵"  # Rich keeps texts whose width it has to look up
 
@@ -77,7 +77,7 @@ def driven(app: OverviewApp, test: Test, size: tuple[int, int] = (100, 30)) -> N
 
 async def until(pilot: Pilot[None], condition: Callable[[], object]) -> None:
     """Wait for a condition."""
-    give_up = time.monotonic() + PATIENCE
+    give_up = time.monotonic() + WAIT_TIMEOUT
     while not condition():
         assert time.monotonic() < give_up, text_of(pilot.app)
         await pilot.pause(0.01)

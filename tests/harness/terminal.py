@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from .command_line import CommandLine
-from .process import PATIENCE, interruptible
+from .process import WAIT_TIMEOUT, interruptible
 
 
 class Terminal:
@@ -56,7 +56,7 @@ class Terminal:
 
     def expect(self, *texts: str) -> str:
         """Wait until the part of the screen that nobody has expected yet shows one of ``texts``."""
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + WAIT_TIMEOUT
         while not (found := [text for text in texts if text in self.screen[self._seen :]]):
             if not self._read(give_up):
                 raise AssertionError(f"{' or '.join(map(repr, texts))} never came; the screen says:\n{self.screen}")
@@ -82,7 +82,7 @@ class Terminal:
 
     def end(self) -> int:
         """Wait for the program's end and give its exit status."""
-        give_up = time.monotonic() + PATIENCE
+        give_up = time.monotonic() + WAIT_TIMEOUT
         while self._read(give_up):
             pass
         _, status = os.waitpid(self._pid, 0)

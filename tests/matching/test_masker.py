@@ -241,7 +241,9 @@ def test_what_every_program_writes_is_hidden() -> None:
     assert missed == []
 
 
-@pytest.mark.parametrize("make", [MaskEngine, partial(LazyEngineFinder, worth=40)], ids=["at once", "after some bytes"])
+@pytest.mark.parametrize(
+    "make", [MaskEngine, partial(LazyEngineFinder, threshold=40)], ids=["at once", "after some bytes"]
+)
 def test_the_engine_of_scan_finds_the_same(make: MakeFinder) -> None:
     chance = random.Random(random.random())
     for _ in range(20):

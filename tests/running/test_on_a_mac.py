@@ -10,7 +10,7 @@ import pytest
 
 from harness.behaviours import line
 from harness.command_line import ON_A_MAC, CommandLine
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = pytest.mark.external
 
@@ -53,7 +53,7 @@ def test_the_volume_goes_when_run_is_killed(project: CommandLine) -> None:
     folder = Path(line(process).decode().strip()).parent
     assert folder.resolve().parent == Path("/dev/shm")
     process.kill()
-    process.communicate(timeout=PATIENCE)  # which the command would hold up
+    process.communicate(timeout=WAIT_TIMEOUT)  # which the command would hold up
     eventually(lambda: not os.path.lexists(folder) and not Path("/dev/shm", folder.name).exists(), "it is gone")
 
 

@@ -15,7 +15,7 @@ from harness.behaviours import line, lives
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.plugin.repeats import often
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = pytest.mark.external
 
@@ -198,7 +198,7 @@ def test_files_vanish_when_run_is_killed(with_key: CommandLine, options: list[st
     process, pid, path = _started(with_key, *options)
     assert os.path.exists(path)
     process.kill()
-    process.communicate(timeout=PATIENCE)
+    process.communicate(timeout=WAIT_TIMEOUT)
     eventually(lambda: not lives(pid), "the command is killed with run")
     eventually(lambda: not os.path.exists(path) and not os.path.exists(os.path.dirname(path)), "its file is gone")
 
@@ -230,7 +230,7 @@ def _killed_at_random(project: CommandLine, count: int) -> None:
             process.wait(random.uniform(0.02, 0.5))
         except subprocess.TimeoutExpired:
             process.send_signal(signal.SIGKILL)
-        process.wait(PATIENCE)
+        process.wait(WAIT_TIMEOUT)
         eventually(lambda: not _traces(), "no trace of a value is left")
     for path in project.directory.rglob("*"):
         if path.is_file():

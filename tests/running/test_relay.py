@@ -16,7 +16,7 @@ from factorywager.matching.masker import Masker, PurePythonFinder, format_mask
 from factorywager.running.masking import MaskEngine
 from factorywager.system.supervision.relay import OutputRelay
 from harness.plugin.repeats import often
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 
 _ALPHABET = b"abcdeXY \n\x00\xff"
 _END = b"###"  # no value begins with it
@@ -95,7 +95,7 @@ def _carried(
     os.close(inner)
     at_end = relay.finish()
     os.close(target)
-    reader.join(PATIENCE)
+    reader.join(WAIT_TIMEOUT)
     os.close(read)
     assert at_end
     assert relay.broken is None

@@ -13,7 +13,7 @@ import pytest
 
 from harness.behaviours import line, lives
 from harness.command_line import CommandLine
-from harness.process import PATIENCE, eventually, interruptible
+from harness.process import WAIT_TIMEOUT, eventually, interruptible
 
 pytestmark = pytest.mark.external
 
@@ -70,7 +70,7 @@ def start(project: CommandLine) -> Iterator[Start]:
     for process in started:
         if process.poll() is None:
             os.killpg(process.pid, signal.SIGKILL)
-        process.communicate(timeout=PATIENCE)
+        process.communicate(timeout=WAIT_TIMEOUT)
 
 
 def _says(process: subprocess.Popen[bytes]) -> list[str]:
@@ -80,7 +80,7 @@ def _says(process: subprocess.Popen[bytes]) -> list[str]:
 def _ends(process: subprocess.Popen[bytes]) -> tuple[int, str]:
     process.send_signal(signal.SIGTERM)
     assert line(process) == b"got SIGTERM\n"
-    _, said = process.communicate(timeout=PATIENCE)
+    _, said = process.communicate(timeout=WAIT_TIMEOUT)
     return process.returncode, said.decode()
 
 

@@ -16,7 +16,7 @@ import pytest
 from harness.behaviours import line, lives
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.parts import require
-from harness.process import PATIENCE, interruptible
+from harness.process import WAIT_TIMEOUT, interruptible
 from harness.terminal import Terminal
 
 pytestmark = [pytest.mark.external, pytest.mark.skipif(sys.platform != "linux", reason="the tests read /proc")]
@@ -55,7 +55,7 @@ def start(shop: CommandLine) -> Iterator[Start]:
     for process in started:
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
-        process.communicate(timeout=PATIENCE)
+        process.communicate(timeout=WAIT_TIMEOUT)
 
 
 def _change(shop: CommandLine) -> None:
@@ -78,7 +78,7 @@ def test_npm_restarts_and_ends_with_its_server(shop: CommandLine, start: Start, 
     second, token = line(process).split()
     assert (token, lives(int(first))) == (b"made-up-2", False)
     process.terminate()
-    process.wait(PATIENCE)
+    process.wait(WAIT_TIMEOUT)
     assert not lives(int(second))
 
 
@@ -90,7 +90,7 @@ def test_a_restart_ends_a_job_whose_parent_has_exited(shop: CommandLine, start: 
     second = int(line(process))
     assert not lives(first)
     process.terminate()
-    process.wait(PATIENCE)
+    process.wait(WAIT_TIMEOUT)
     assert not lives(second)
 
 
@@ -101,7 +101,7 @@ def test_other_processes_of_the_job_and_daemons_get_no_signal(shop: CommandLine,
     others = [int(line(process)), int(line(process))]
     try:
         _change(shop)
-        assert process.wait(PATIENCE) == 0
+        assert process.wait(WAIT_TIMEOUT) == 0
         assert all(map(lives, others))
     finally:
         os.kill(others[1], signal.SIGKILL)

@@ -10,7 +10,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.parts import node_home, require
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.guarded_server import GuardedServer
 
 pytestmark = [pytest.mark.external]
@@ -37,7 +37,7 @@ def _without_tracing(command: CommandLine, argv: list[str]) -> str:
     done = subprocess.run(
         [*less, *argv],
         env=command.env, cwd=command.directory, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-        timeout=PATIENCE, check=False,
+        timeout=WAIT_TIMEOUT, check=False,
     )  # fmt: skip
     return done.stdout + done.stderr
 

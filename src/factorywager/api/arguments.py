@@ -46,25 +46,25 @@ class SetCall(NamedTuple):
     specific: Mapping[str, object]  # `Options.specific`
 
 
-def read_ref(verb: str, service: object, name: object, bound: str | None = None) -> Ref:
+def read_ref(verb: str, service: object, name: object, default_service: str | None = None) -> Ref:
     """The entry that a call of ``get``, ``delete`` and the like names.
 
     Args:
         verb: the method's name, for the message.
         service: a service, or a mapping of options, or `MISSING`.
         name: a name, or `MISSING`.
-        bound: the facade's own service; then one positional string is the name.
+        default_service: the facade's own service; then one positional string is the name.
 
     Raises:
         ArgumentTypeError, ArgumentValueError: as the module says.
     """
     if isinstance(service, str) and isinstance(name, str):  # nothing to unpack
         return Ref.of(service, name)
-    return _validate_ref(*_unpack(verb, service, name, bound))
+    return _validate_ref(*_unpack(verb, service, name, default_service))
 
 
 def read_make(
-    service: object, name: object, make: object, bound: str | None = None
+    service: object, name: object, make: object, default_service: str | None = None
 ) -> tuple[Ref, Callable[[], object]]:
     """A call of ``get_or_create``; see `read_ref`.  A mapping may also hold ``make``.
 
@@ -73,9 +73,13 @@ def read_make(
     """
     if isinstance(service, Mapping):
         make = service.get("make", MISSING) if make is MISSING else make
-    elif bound is not None and make is MISSING and name is not MISSING:
-        service, name, make = bound, service, name  # get_or_create("name", make) on a facade with a service of its own
-    ref = read_ref("get_or_create", service, name, bound)
+    elif default_service is not None and make is MISSING and name is not MISSING:
+        service, name, make = (
+            default_service,
+            service,
+            name,
+        )  # get_or_create("name", make) on a facade with a service of its own
+    ref = read_ref("get_or_create", service, name, default_service)
     if not callable(make):
         raise ArgumentTypeError("Expected 'make' to be a function that returns the value")
     return ref, make
@@ -106,19 +110,24 @@ def read_values(values: object) -> dict[str, Secret]:
     """
     if not isinstance(values, Mapping):
         raise ArgumentTypeError("Expected 'values' to be a mapping of names to strings")
-    read: dict[str, Secret] = {}
+    secrets: dict[str, Secret] = {}
     try:
         for name, value in values.items():
-            read[read_name(name)] = read_value(value)
+            secrets[read_name(name)] = read_value(value)
     except BaseException:
-        for secret in read.values():
+        for secret in secrets.values():
             secret.wipe()
         raise
-    return read
+    return secrets
 
 
 def read_set(
-    service: object, name: object, value: object, persist: object, unrestricted: object, bound: str | None = None
+    service: object,
+    name: object,
+    value: object,
+    persist: object,
+    unrestricted: object,
+    default_service: str | None = None,
 ) -> SetCall:
     """A call of ``set``; see `read_ref`.  A mapping may also hold ``value``, ``persist`` and the access flag.
 
@@ -133,9 +142,13 @@ def read_set(
             persist = options.get("persist", MISSING)
         if unrestricted is MISSING:
             unrestricted = options.get("allowUnrestrictedAccess", options.get("allow_unrestricted_access", MISSING))
-    elif bound is not None and value is MISSING and name is not MISSING and service is not MISSING:
-        service, name, value = bound, service, name  # set("name", "value") on a facade with a service of its own
-    service, name = _unpack("set", service, name, bound)
+    elif default_service is not None and value is MISSING and name is not MISSING and service is not MISSING:
+        service, name, value = (
+            default_service,
+            service,
+            name,
+        )  # set("name", "value") on a facade with a service of its own
+    service, name = _unpack("set", service, name, default_service)
     if not isinstance(service, str) or not isinstance(name, str):
         raise ArgumentTypeError(NOT_STRINGS)
     if value is MISSING or value is None:
@@ -257,7 +270,7 @@ def read_number(number: object) -> int:
     return number
 
 
-def _unpack(verb: str, service: object, name: object, bound: str | None) -> tuple[object, object]:
+def _unpack(verb: str, service: object, name: object, default_service: str | None) -> tuple[object, object]:
     if isinstance(service, Mapping):
         options = service
         service = options.get("service", MISSING)
@@ -269,10 +282,10 @@ def _unpack(verb: str, service: object, name: object, bound: str | None) -> tupl
     elif name is MISSING:
         if not isinstance(service, str):
             raise ArgumentTypeError(NOT_AN_OBJECT)
-        if bound is not None:
+        if default_service is not None:
             service, name = MISSING, service
-    if service is MISSING and bound is not None:
-        service = bound
+    if service is MISSING and default_service is not None:
+        service = default_service
     return service, name
 
 
@@ -282,17 +295,17 @@ def _validate_ref(service: object, name: object) -> Ref:
     return Ref.of(service, name)
 
 
-def read_seconds(what: str, given: object) -> float:
+def read_seconds(what: str, value: object) -> float:
     """A length of time, in seconds.
 
     Raises:
         ArgumentTypeError: it is not a number.
         ArgumentValueError: it is not above zero.
     """
-    if isinstance(given, bool) or not hasattr(given, "__float__"):
+    if isinstance(value, bool) or not hasattr(value, "__float__"):
         raise ArgumentTypeError(f"Expected '{what}' to be a number of seconds")
-    if not isinstance(given, (int, float)):
-        given = float(given)  # a `Fraction`, or a number of numpy's
-    if not given > 0:
+    if not isinstance(value, (int, float)):
+        value = float(value)  # a `Fraction`, or a number of numpy's
+    if not value > 0:
         raise ArgumentValueError(f"Expected '{what}' to be a positive number of seconds")
-    return given if given < 1e300 else float("inf")  # an integer may be longer than a float
+    return value if value < 1e300 else float("inf")  # an integer may be longer than a float

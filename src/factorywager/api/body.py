@@ -144,9 +144,9 @@ class SecretsBody:
         from ..middleware.caching import make_cached_get, make_cached_get_many
 
         facade: Any = self
-        give = self._serve_through_middleware if self._operations.every_read else self._at_once
-        facade.get = make_cached_get(facade.get, cache, self._service, MISSING, give)
-        facade.get_many = make_cached_get_many(facade.get_many, cache, self._service, give)
+        wrap = self._serve_through_middleware if self._operations.every_read else self._at_once
+        facade.get = make_cached_get(facade.get, cache, self._service, MISSING, wrap)
+        facade.get_many = make_cached_get_many(facade.get_many, cache, self._service, wrap)
 
     # wraps a cached value as a method's result; ``None`` returns the value itself
     _at_once: WrapCachedValue | None = None
@@ -270,9 +270,9 @@ class SecretsBody:
         Call it like `get` with an extra ``make`` argument, or as ``get_or_create("name", make)``. With `AsyncSecrets`,
         ``make`` may be a coroutine function.
         """
-        ref, read = read_make(service, name, make, self._service)
+        ref, factory = read_make(service, name, make, self._service)
         return reveal_value(
-            self._operations, ref, self._operations.texts.get_or_create(ref, lambda: call_value_factory(read))
+            self._operations, ref, self._operations.texts.get_or_create(ref, lambda: call_value_factory(factory))
         )
 
     @verb
@@ -408,7 +408,7 @@ def reveal_many(operations: Operations, service: str, flow: Flow[PartialValues[S
             texts[name] = operations.text((service, name), secret)
         except CorruptError as error:
             texts.unreadable[name] = error
-    for reason in texts.unreadable.values():
-        scrub_error(reason)  # it is raised when the program asks for that name
-        warn(f"skipped an unreadable secret: {reason}", UnreadableWarning)
+    for failure in texts.unreadable.values():
+        scrub_error(failure)  # it is raised when the program asks for that name
+        warn(f"skipped an unreadable secret: {failure}", UnreadableWarning)
     return texts

@@ -176,12 +176,12 @@ class ConfigBody(BoundBody):
     def _resolve_each(self, names: Sequence[str]) -> Flow[dict[str, str]]:
         from .hybrid import collect_all, read_together
 
-        read = yield from read_together(self._secrets.operations.texts, self._service, names)
-        return (yield from collect_all({name: self._resolve(name, None, read) for name in names}))
+        bulk_read = yield from read_together(self._secrets.operations.texts, self._service, names)
+        return (yield from collect_all({name: self._resolve(name, None, bulk_read) for name in names}))
 
-    def _resolve(self, name: str, env: str | None, read: BulkRead | None = None) -> Flow[str]:
+    def _resolve(self, name: str, env: str | None, bulk_read: BulkRead | None = None) -> Flow[str]:
         variable = standard_names.variable_for_name(self._service, name) if env is None else env
-        return self._find(self._ref(name), variable, read=read)
+        return self._find(self._ref(name), variable, read=bulk_read)
 
     def _resolve_with_fallbacks(self, name: str, env: str | None) -> Flow[str]:
         """Resolve a value, falling back to the current project or to where version 1.3 would have found it."""
@@ -203,9 +203,9 @@ class ConfigBody(BoundBody):
     def _fall_back_to_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
         from . import in_project
 
-        own = yield from in_project.find_own_service(self._secrets.operations, self._ref(name))
-        if own is not None:
-            return (yield from find(own))
+        project_service = yield from in_project.find_own_service(self._secrets.operations, self._ref(name))
+        if project_service is not None:
+            return (yield from find(project_service))
         try:
             return (yield from flow)
         except NotFoundError as error:

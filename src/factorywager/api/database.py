@@ -103,13 +103,13 @@ def parse_url(url: Secret) -> dict[str, str]:
 
     text = url.reveal()
     scheme, _, rest = text.partition("://")
-    place, more, _ = rest.partition("?")
-    if scheme not in ("postgresql", "postgres") or more or "#" in place:
+    location, question_mark, _ = rest.partition("?")
+    if scheme not in ("postgresql", "postgres") or question_mark or "#" in location:
         raise ArgumentValueError(
             "invalid URL: expected postgresql://USER:PASSWORD@HOST:PORT/DATABASE; nothing was stored",
             hint="to store any other URL as a single secret, run `fw set NAME`",
         )
-    authority, _, path = place.partition("/")
+    authority, _, path = location.partition("/")
     address = authority.rpartition("@")[2]
     host, _, port = address.rpartition(":") if ":" in address.rpartition("]")[2] else (address, "", "")
     login = parse_login(text) if "@" in authority else None
@@ -123,9 +123,9 @@ def parse_url(url: Secret) -> dict[str, str]:
     return {field: value for field, value in found.items() if value}
 
 
-def store(operations: Operations, service: str, given: DatabaseCredentials) -> Flow[None]:
+def store(operations: Operations, service: str, credentials: DatabaseCredentials) -> Flow[None]:
     """Write all five; as one change if the store can."""
-    return operations.set_many(service, given.values())
+    return operations.set_many(service, credentials.values())
 
 
 def load(
@@ -169,20 +169,20 @@ def load(
 
 def _list_candidate_names(service: str) -> Sequence[str]:
     """The possible names of the five in a service."""
-    own = () if service == standard_names.SERVICE else standard_names.MIGRATED_DATABASE
-    return (*standard_names.DATABASE, *own)
+    migrated = () if service == standard_names.SERVICE else standard_names.MIGRATED_DATABASE
+    return (*standard_names.DATABASE, *migrated)
 
 
 def _find_names_in_use(operations: Operations, service: str, found: Container[str]) -> Flow[dict[str, str]]:
     """The names that the entries of `DATABASE` have: where both are there, the one that was written later."""
     pairs = dict(zip(standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True))
     names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
-    twice = {other: name for name, other in pairs.items() if name in found and other in found}
-    if twice:
+    duplicated = {other: name for name, other in pairs.items() if name in found and other in found}
+    if duplicated:
         from ..project.legacy_names import find_names_in_use
 
-        latest = yield from find_names_in_use(operations, service, twice)
-        names |= {name: other for other, name in twice.items() if latest.get(other) == other}
+        latest = yield from find_names_in_use(operations, service, duplicated)
+        names |= {name: other for other, name in duplicated.items() if latest.get(other) == other}
     return names
 
 
@@ -200,15 +200,15 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
     """
     from .hybrid import collect_all, read_together
 
-    read = yield from read_together(operations, service, _list_candidate_names(service))
+    bulk_read = yield from read_together(operations, service, _list_candidate_names(service))
     in_use: dict[str, str] = {}
-    if not isinstance(read, StoreError):
+    if not isinstance(bulk_read, StoreError):
         with suppress(StoreError):  # the variables may have them
-            in_use = yield from _find_names_in_use(operations, service, read)
+            in_use = yield from _find_names_in_use(operations, service, bulk_read)
     flows = {}
     for field, *names in zip(FIELDS, standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True):
         order = names[::-1] if in_use.get(names[0]) == names[1] else names
-        flows[field] = _find(operations, service, order, services, read)
+        flows[field] = _find(operations, service, order, services, bulk_read)
     values = yield from collect_all(flows)
     password = values.pop("password")
     named = dict(zip(FIELDS, standard_names.DATABASE, strict=True))

@@ -44,7 +44,7 @@ def find_in_store_or_env(
     ref: Ref,
     variables: Sequence[str],
     services: Collection[str] = (),
-    read: BulkRead | None = None,
+    bulk_read: BulkRead | None = None,
 ) -> Flow[Secret]:
     """The entry's value from the store, else from the first of the environment variables that is set.
 
@@ -54,7 +54,7 @@ def find_in_store_or_env(
 
     Args:
         services: the services that a reference in the variable may name, besides the entry's own.
-        read: the result of `read_together`, if the entry is one of several.
+        bulk_read: the result of `read_together`, if the entry is one of several.
 
     Raises:
         AccessDeniedError: a reference in the variable names another service.
@@ -64,11 +64,11 @@ def find_in_store_or_env(
         StoreError: the store failed and no variable is set.
     """
     lookups: list[tuple[str, Callable[[], Flow[Secret | None]]]] = [
-        (_STORE, partial(_read_store, operations, ref, read))
+        (_STORE, partial(_read_store, operations, ref, bulk_read))
     ]
     lookups += [(f"the environment variable {each}", partial(_read_variable, each)) for each in variables]
     tried: list[TriedStore] = []
-    found = yield from find_first(lookups, lambda look: look(), lambda error: not error.is_protected, tried)
+    found = yield from find_first(lookups, lambda lookup: lookup(), lambda error: not error.is_protected, tried)
     failure = next((each.failure for each in tried if each.failure is not None), None)
     if len(tried) > 1 and failure is None:
         from ..project.legacy_names import find_stored_spelling
@@ -92,11 +92,11 @@ def find_in_store_or_env(
     )
 
 
-def _read_store(operations: Operations, ref: Ref, read: BulkRead | None) -> Flow[Secret | None]:
+def _read_store(operations: Operations, ref: Ref, bulk_read: BulkRead | None) -> Flow[Secret | None]:
     """The store's value; one that is not text is a failure of the store, as the search is for text."""
-    if isinstance(read, StoreError):
-        raise again(read)
-    value = (yield from operations.get(ref)) if read is None else read.get(ref.name)
+    if isinstance(bulk_read, StoreError):
+        raise again(bulk_read)
+    value = (yield from operations.get(ref)) if bulk_read is None else bulk_read.get(ref.name)
     if value is not None:
         from ..model.utf8 import is_text
 

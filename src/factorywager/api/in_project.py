@@ -37,8 +37,8 @@ def find_own_service(operations: Operations, shared: Ref) -> Flow[str | None]:
     """The project's service, if it has an entry that the shared service has too: that one may be another project's."""
     with suppress(FactoryWagerError):  # the read that follows reports it
         for service in _list_project_services():
-            own = yield from find_stored_spelling(operations, Ref(service, shared.name))
-            if service != shared.service and (yield from operations.exists(own)):
+            project_ref = yield from find_stored_spelling(operations, Ref(service, shared.name))
+            if service != shared.service and (yield from operations.exists(project_ref)):
                 return service if (yield from operations.exists(shared)) else None
     return None
 
@@ -68,6 +68,6 @@ def _list_project_services() -> Sequence[str]:
                 folder, partial(load_project, folder, profiles, os.environ, __version__)
             ):
                 return found
-            if own := find_folder_service(folder):
-                return (own,)
+            if folder_service := find_folder_service(folder):
+                return (folder_service,)
     return ()

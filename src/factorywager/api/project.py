@@ -90,20 +90,20 @@ class ProjectCall:
             NotFoundError: there is no project.
             ArgumentValueError: the project's files have a mistake.
         """
-        made: Resolver = yield Work(
+        resolver: Resolver = yield Work(
             self._create_resolver, Deadline(self._timeout), "could not read the project's manifest"
         )
-        return made
+        return resolver
 
     def _create_resolver(self) -> Resolver:
         from ..project.project import load_project
         from ..project.trust import Trust
         from .body import make_offline_cache
 
-        def found(directory: str | None) -> Project:
+        def load_from(directory: str | None) -> Project:
             return load_project(directory, self._profiles, os.environ, __version__)
 
-        project = discover_project(self._files, found) if self._directory is None else found(self._directory)
+        project = discover_project(self._files, load_from) if self._directory is None else load_from(self._directory)
         for warning in project.warnings:
             warn(warning, UserWarning)
         if self._secrets is not None:
@@ -119,12 +119,12 @@ class ProjectCall:
                 offline=make_offline_cache(),
                 unlocker=make_unlocker(may_ask=interactive),
             )
-        kind = Resolver
+        resolver_class = Resolver
         if self._is_brokered:
             from ..project.brokered_resolver import BrokeredResolver
 
-            kind = BrokeredResolver
-        return kind(
+            resolver_class = BrokeredResolver
+        return resolver_class(
             project,
             operations,
             environment=os.environ,
@@ -219,14 +219,14 @@ def select_allowed_names(resolver: Resolver, names: Sequence[str] | None) -> lis
         return [*list_deliverable(resolver.manifest, "run"), *resolver.list_settings()]
     declared = [name for name in names if name not in resolver.list_settings()]
     check_declared(resolver.manifest, declared)
-    there = list_deliverable(resolver.manifest, "get")
+    readable = list_deliverable(resolver.manifest, "get")
     for name in declared:
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
                 f"{name} is only available through the broker, so your code cannot read its value",
                 hint="start your app with `fw run --broker`",
             )
-        if name not in there:
+        if name not in readable:
             raise AccessDeniedError(
                 f"{name} is only used to build other values, so your code cannot read it",
                 hint="to make it readable, change its `deliver` key in factorywager.toml",
@@ -247,14 +247,16 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
         names = [name for name in list_deliverable(resolver.manifest, "run") if not resolver.is_inherited(name)]
-        own, delivery = resolver.environment, None
+        caller_environment, delivery = resolver.environment, None
         if resolver.manifest.dotenvs:  # its settings are only in its dotenv files
             from ..project.dotenv.loading import begin_delivery, load_variables
 
-            delivery = begin_delivery(resolver, own, override=override)
+            delivery = begin_delivery(resolver, caller_environment, override=override)
         governed = resolver.dotenv.by_name if delivery is not None else ()
         already_set = (
-            {} if override else _find_already_set(resolver, [name for name in names if name not in governed], own)
+            {}
+            if override
+            else _find_already_set(resolver, [name for name in names if name not in governed], caller_environment)
         )
         outcomes = yield from resolver.resolve_for_program(
             [name for name in names if name not in already_set],
@@ -265,21 +267,23 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
             resolver.require(
                 {**(outcomes if delivery is None else delivery.relax_requirements(outcomes)), **already_set}
             )
-            given = select_deliverable(resolver.manifest, outcomes, "run")
-            files = {name: each for name, each in given.items() if each.declaration.file}
-            variables = reveal_and_wipe({name: each for name, each in given.items() if name not in files})
+            deliverable = select_deliverable(resolver.manifest, outcomes, "run")
+            files = {name: each for name, each in deliverable.items() if each.declaration.file}
+            variables = reveal_and_wipe({name: each for name, each in deliverable.items() if name not in files})
             if delivery is not None:
-                variables = yield from load_variables(resolver, delivery, variables, own, override=override)
+                variables = yield from load_variables(
+                    resolver, delivery, variables, caller_environment, override=override
+                )
             for name, each in files.items():
                 variables |= _write_file(name, each)
             record = record_values(variables, resolver, resolver.list_settings(), delivery.modes if delivery else ())
             replaced = resolver.inheritance.list_replaced(resolver)
-            restored = {name: own[name] for name in replaced if name in own}
+            restored = {name: caller_environment[name] for name in replaced if name in caller_environment}
             for name in {*replaced, *(delivery.unset if delivery else ())} - variables.keys():
                 environment.pop(name, None)
             is_new = any(environment.get(name) != value for name, value in variables.items())
             _update(environment, {**restored, **variables, **record})
-            return is_new or (bool(variables or given) and (override or delivery is not None))
+            return is_new or (bool(variables or deliverable) and (override or delivery is not None))
         finally:
             wipe_outcomes(outcomes)
             wipe_outcomes(already_set)

@@ -83,11 +83,11 @@ class _ProjectEnvSource(EnvSettingsSource):
     def variables(self, declared: Iterable[str]) -> dict[str, str]:
         """The declarations for the class, and the variable that each stands for, as the class writes it."""
         fields = self.settings_cls.model_fields.items()
-        asked = {variable for name, info in fields for _, variable, _ in self._extract_field_info(info, name)}
-        folded = {variable.lower(): variable for variable in asked}
+        field_variables = {variable for name, info in fields for _, variable, _ in self._extract_field_info(info, name)}
+        folded = {variable.lower(): variable for variable in field_variables}
         found: dict[str, str] = {}
         for name in declared:
-            if self.case_sensitive and self._match_variable(name, asked) is not None:
+            if self.case_sensitive and self._match_variable(name, field_variables) is not None:
                 found[name] = name
             elif (head := self._match_variable(name.lower(), folded)) is not None:
                 found[name] = folded[head] + name[len(head) :].lower()
@@ -101,8 +101,10 @@ class _ProjectEnvSource(EnvSettingsSource):
 
     def _match_variable(self, name: str, variables: Iterable[str]) -> str | None:
         """The variable that has this name, or within whose value it is."""
-        within = self.env_nested_delimiter
-        return next((each for each in variables if name == each or (within and name.startswith(each + within))), None)
+        delimiter = self.env_nested_delimiter
+        return next(
+            (each for each in variables if name == each or (delimiter and name.startswith(each + delimiter))), None
+        )
 
     def prepare_field_value(self, field_name: str, field: FieldInfo, value: Any, value_is_complex: bool) -> Any:
         """The value of a field, converted by its declaration if the field is no text."""

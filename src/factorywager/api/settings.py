@@ -146,13 +146,13 @@ def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsFie
     if not dataclasses.is_dataclass(model):
         raise ArgumentTypeError(f"Expected a dataclass or a pydantic model, not {model.__name__}")
     types = get_type_hints(model)
-    nothing = dataclasses.MISSING
+    no_default = dataclasses.MISSING
     return [
         SettingsField(
             each.name,
             each.metadata.get("variable", each.name.upper()),
             types[each.name],
-            each.default is nothing and each.default_factory is nothing,
+            each.default is no_default and each.default_factory is no_default,
         )
         for each in dataclasses.fields(model)
         if each.init
@@ -200,9 +200,9 @@ def _convert_for_dataclass(field: SettingsField, outcome: ValueOutcome) -> Any:
     text = outcome.value.reveal()
     if wanted in (str, Any):
         return text
-    make = _SCALAR_KINDS.get(getattr(wanted, "__name__", ""))
-    if make is not None and get_declared_kind(outcome) not in _UNIT_KINDS:
-        return _convert_scalar(outcome, make, text)
+    kind = _SCALAR_KINDS.get(getattr(wanted, "__name__", ""))
+    if kind is not None and get_declared_kind(outcome) not in _UNIT_KINDS:
+        return _convert_scalar(outcome, kind, text)
     value = to_python_value(outcome, text)
     origin = getattr(wanted, "__origin__", wanted)
     if origin is Literal:
@@ -242,12 +242,12 @@ def _construct_value(outcome: ValueOutcome, wanted: type[Any], text: str, value:
 _UNIT_KINDS = frozenset({"duration", "bytes"})
 
 
-def _convert_scalar(outcome: ValueOutcome, make: str, text: str) -> Any:
+def _convert_scalar(outcome: ValueOutcome, kind: str, text: str) -> Any:
     from ..model.fields import InvalidValueError
     from ..project.kinds.registry import KINDS
 
     try:
-        return KINDS[make].convert(text, {})
+        return KINDS[kind].convert(text, {})
     except InvalidValueError as error:
         raise CorruptError(f"the value of {outcome.name} does not match the field's type: it {error}") from None
 

@@ -50,23 +50,23 @@ def find_log(session: Session) -> OpenedLog:
 
 def find_log_and_seed(session: Session) -> tuple[OpenedLog, bytes]:
     """The user's log and its first seed; the store is closed again."""
-    found = find_log(session)
+    log = find_log(session)
     try:
-        return found, session.run(read_seed(found.keeper, found.state))
+        return log, session.run(read_seed(log.keeper, log.state))
     finally:
-        found.keeper.close()
+        log.keeper.close()
 
 
 def read_events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
     """The events of the user's log, in order, and whether each record is as it was written."""
-    found, seed = find_log_and_seed(session)
-    return events_of(found.state.log, LogReader(found.directory, seed).since(0))
+    log, seed = find_log_and_seed(session)
+    return events_of(log.state.log, LogReader(log.directory, seed).since(0))
 
 
 def read_latest_events(session: Session, since: float | None = None) -> Iterator[tuple[AuditEvent, bool]]:
     """The same events, the latest first; only those from ``since`` on, in seconds since 1970."""
-    found, seed = find_log_and_seed(session)
-    return events_of(found.state.log, LogReader(found.directory, seed).latest(since or 0))
+    log, seed = find_log_and_seed(session)
+    return events_of(log.state.log, LogReader(log.directory, seed).latest(since or 0))
 
 
 def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tuple[AuditEvent, bool]]:
@@ -75,14 +75,14 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
     Args:
         pause: waits between two polls, which cost 10 µs if nothing is new.
     """
-    found, seed = find_log_and_seed(session)
-    reader = LogReader(found.directory, seed)
-    number = (read_log_state(found.directory) or found.state).step.number  # reading the key has left a record
+    log, seed = find_log_and_seed(session)
+    reader = LogReader(log.directory, seed)
+    number = (read_log_state(log.directory) or log.state).step.number  # reading the key has left a record
     while True:
-        state = read_log_state(found.directory)
+        state = read_log_state(log.directory)
         if state is not None and state.step.number > number:
             new = reader.read_tail(number)
-            yield from events_of(found.state.log, new)
+            yield from events_of(log.state.log, new)
             number = max([number, *(entry.record.number + 1 for entry in new)])
         pause()
 
@@ -97,14 +97,17 @@ def describe_verdict(verdict: LogVerdict) -> list[str]:
             f"detected"
         )
     else:
-        by, anchor = best
+        witness, anchor = best
         lines.append(
-            f"the first {anchor.number:,} records are complete and intact (verified against {describe_witness(by)})"
+            f"the first {anchor.number:,} records are complete and intact (verified against "
+            f"{describe_witness(witness)})"
         )
-        later = verdict.end - anchor.number
+        newer = verdict.end - anchor.number
         lines.append(
-            f"{later:,} newer {'record is' if later == 1 else 'records are'} intact; "
+            f"{newer:,} newer {'record is' if newer == 1 else 'records are'} intact; "
             "without a newer checkpoint, deletion of the newest records cannot be detected"
         )
-    lines += [f"not verified against {describe_witness(by)}: {why}" for by, why in verdict.unasked.items()]
+    lines += [
+        f"not verified against {describe_witness(witness)}: {reason}" for witness, reason in verdict.unasked.items()
+    ]
     return lines

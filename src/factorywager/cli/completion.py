@@ -42,9 +42,9 @@ def build_full_parser() -> ArgumentParser:
     root = ArgumentParser(prog="factorywager", add_help=False)
     add_options(root, CommonOptions, _COMPLETERS)
     commands = root.add_subparsers(metavar="COMMAND")
-    explained = commands.add_parser("help", help="show help for a command", add_help=False)
-    explained.add_argument("--all", action="store_true", help="list all commands")
-    explained.add_argument("command", nargs="*").completer = _complete_commands  # type: ignore[attr-defined]
+    help_parser = commands.add_parser("help", help="show help for a command", add_help=False)
+    help_parser.add_argument("--all", action="store_true", help="list all commands")
+    help_parser.add_argument("command", nargs="*").completer = _complete_commands  # type: ignore[attr-defined]
     families = {
         family: commands.add_parser(family, help=summary).add_subparsers(metavar="COMMAND")
         for family, summary in FAMILIES.items()
@@ -52,10 +52,10 @@ def build_full_parser() -> ArgumentParser:
     for group in GROUPS.values():
         for name, summary in group.items():
             family, _, last = name.rpartition(" ")
-            below = families[family] if family else commands
+            subparsers = families[family] if family else commands
             command = load(name)
             completers = _COMPLETERS | getattr(command, "COMPLETERS", {})
-            add_options(below.add_parser(last, help=summary, add_help=False), command.Options, completers)
+            add_options(subparsers.add_parser(last, help=summary, add_help=False), command.Options, completers)
     return root
 
 
@@ -72,19 +72,19 @@ def complete_services(prefix: str, parsed_args: Namespace, **_: object) -> list[
 
 
 def _list_secrets(parsed_args: Namespace, *, everywhere: bool = False) -> list[Info]:
-    given: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
+    option_values: dict[str, Any] = {name: getattr(parsed_args, name, None) for name in ("store", "service", "profile")}
     output = Output()
     output.quiet = True
-    session = CommandSession("completion", CommonOptions(**given, timeout=_TIMEOUT, no_input=True), output)
+    session = CommandSession("completion", CommonOptions(**option_values, timeout=_TIMEOUT, no_input=True), output)
     try:
-        wanted = (
+        services = (
             (None,)
             if everywhere
             else session.services
             if session.shared_service is None
             else (*session.services, session.shared_service)
         )
-        return [info for service in wanted for info in session.run(session.operations.list(service))]
+        return [info for service in services for info in session.run(session.operations.list(service))]
     except FactoryWagerError:
         return []  # a locked store offers no names, and TAB is not the moment for an error
     finally:

@@ -25,13 +25,13 @@ def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allo
     setting = None if is_allowed else session.settings.allow_disk
     if is_allowed or setting:
         return
-    how = f"--allow-disk, or set {ALLOW_DISK.variable}=1"
+    advice = f"--allow-disk, or set {ALLOW_DISK.variable}=1"
     if setting is False or not session.at_terminal:
-        hint = f"to allow a private temporary file on disk, add {how}"
+        hint = f"to allow a private temporary file on disk, add {advice}"
         raise PlatformError(
             f"{names}: {reason.message}", hint=f"{hint}; or: {reason.hint}" if reason.hint else hint
         ) from None
-    session.output.note(f"no in-memory directory is available; to skip this question, add {how}")
+    session.output.note(f"no in-memory directory is available; to skip this question, add {advice}")
     question = f"Write {names} to a private temporary file? The file is deleted afterwards, but may be written to disk."
     if not session.prompts.confirm(question):
         raise CanceledError("nothing was written") from None

@@ -124,12 +124,14 @@ def format_family(first: str) -> str:
 
 def _format_group(title: str, rows: Mapping[str, str]) -> str:
     """Rows in two columns below their title, or each summary below its name if the terminal is too narrow."""
-    left = max(15, *map(len, rows))
-    beside = left + max(map(len, rows.values())) < terminal_width() - 4 or left < terminal_width() // 2 - 4
+    name_width = max(15, *map(len, rows))
+    fits_beside = (
+        name_width + max(map(len, rows.values())) < terminal_width() - 4 or name_width < terminal_width() // 2 - 4
+    )
     lines = wrap_lines(f"{title}:", terminal_width(), 2)
     for name, summary in rows.items():
-        if beside:
-            lines += wrap_lines(f"  {name:<{left}}  {summary}", terminal_width(), left + 4)
+        if fits_beside:
+            lines += wrap_lines(f"  {name:<{name_width}}  {summary}", terminal_width(), name_width + 4)
         else:
             lines += wrap_lines(f"  {name}", terminal_width(), 4) + wrap_lines(f"    {summary}", terminal_width(), 4)
     return "\n".join(lines) + "\n"

@@ -64,11 +64,11 @@ def make_unknown_command_error(name: str, *, in_help: bool = False) -> ArgumentV
         return ArgumentValueError(f"`fw {name}` requires a subcommand", hint=hint)
     first, _, rest = name.partition(" ")
     family, word = (first, rest) if first in FAMILIES else ("", name)
-    near = _suggest_subcommand(family, word.lower()) if family else _suggest_command(word.lower())
+    closest = _suggest_subcommand(family, word.lower()) if family else _suggest_command(word.lower())
     suggestion = ""
-    if near is not None:
+    if closest is not None:
         suggestion = (
-            f"; did you mean `fw help {near.partition(' --')[0]}`?" if in_help else f"; did you mean `fw {near}`?"
+            f"; did you mean `fw help {closest.partition(' --')[0]}`?" if in_help else f"; did you mean `fw {closest}`?"
         )
     hint = f"run `fw help {family or '--all'}` to list the commands"
     return ArgumentValueError(f"unknown command{suggestion}", hint=hint)
@@ -87,8 +87,8 @@ def _suggest_command(word: str) -> str | None:
 
 def _suggest_subcommand(family: str, word: str) -> str | None:
     members = [name.removeprefix(f"{family} ") for name in NAMES if name.startswith(f"{family} ")]
-    if (near := _find_typo(_SUBCOMMAND_SYNONYMS.get(word, word), members)) is not None:
-        return f"{family} {near}"
+    if (closest := _find_typo(_SUBCOMMAND_SYNONYMS.get(word, word), members)) is not None:
+        return f"{family} {closest}"
     command = _SYNONYMS.get(word, word)
     if family in ("vault", "team") and command in ("get", "set", "list", "delete"):  # they are also stores
         return f"{command} --store {family}"

@@ -76,22 +76,22 @@ def write(data: bytes | memoryview) -> None:
         StorageFullError, PlatformError: stdout is a file that cannot take them.
     """
     with memoryview(data) as rest:
-        done = 0
-        while done < len(rest):
-            with rest[done:] as left:
-                done += _write_some(left)
+        written = 0
+        while written < len(rest):
+            with rest[written:] as remaining:
+                written += _write_some(remaining)
 
 
-def _write_some(left: memoryview) -> int:
+def _write_some(remaining: memoryview) -> int:
     try:
         if sys.platform == "win32" and os.isatty(STDOUT):
             from ..system.terminal import windows_console
 
             if windows_console.is_console(STDOUT):
                 with windows_console.enable_escapes(STDOUT):
-                    windows_console.write_utf8(STDOUT, left)
-                return len(left)
-        return os.write(STDOUT, left)
+                    windows_console.write_utf8(STDOUT, remaining)
+                return len(remaining)
+        return os.write(STDOUT, remaining)
     except BrokenPipeError:
         raise OutputClosed from None
     except BlockingIOError:  # a full pipe that the caller has made non-blocking, as Node does
@@ -151,13 +151,13 @@ class Output:
 
         self.write(dumps(document, indent=2).encode() + b"\n")
 
-    def table(self, heads: Sequence[str], rows: Sequence[Sequence[str]], spare: Sequence[str] = ()) -> None:
+    def table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], spare: Sequence[str] = ()) -> None:
         """Columns under their heads; cells are escaped with `escape_text`, and fit the terminal if stdout is one.
 
         Args:
             spare: heads of columns that a narrow terminal does not show, the least needed one first.
         """
-        cells = [list(heads), *([escape_text(cell) for cell in row] for row in rows)]
+        cells = [list(headers), *([escape_text(cell) for cell in row] for row in rows)]
         from ..system.terminal.width import layout_table, terminal_width
 
         for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, spare)):
@@ -188,9 +188,9 @@ class Output:
         """
         show = warnings.showwarning
 
-        def shown_as_line(message: Warning | str, category: type[Warning], *place: Any) -> None:
+        def shown_as_line(message: Warning | str, category: type[Warning], *location: Any) -> None:
             if not issubclass(category, _OUR_WARNINGS):
-                show(message, category, *place)
+                show(message, category, *location)
                 return
             if issubclass(category, FallbackWarning):
                 text = str(message) if fallback is None else fallback
@@ -247,10 +247,10 @@ def describe_error(error: FactoryWagerError) -> str:
     return first + newline + rest
 
 
-def _format_labeled(label: str, colour: str, text: str) -> str:
+def _format_labeled(label: str, color: str, text: str) -> str:
     """Return a line for stderr that starts with a colored label, wrapped with a hanging indent."""
     line = fit_line(f"{label} {text}", len(label) + 1)
-    return colorize(label, colour, STDERR) + line.removeprefix(label)
+    return colorize(label, color, STDERR) + line.removeprefix(label)
 
 
 def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
@@ -293,9 +293,9 @@ def _is_legacy_console(descriptor: int) -> bool:
     return False
 
 
-def colorize(text: str, colour: str, descriptor: int = STDOUT) -> str:
+def colorize(text: str, color: str, descriptor: int = STDOUT) -> str:
     """Return ``text`` in a color, if color is enabled for the descriptor; see `set_color_mode`."""
-    return f"{colour}{text}{_RESET}" if _uses_color(descriptor) and not _is_legacy_console(descriptor) else text
+    return f"{color}{text}{_RESET}" if _uses_color(descriptor) and not _is_legacy_console(descriptor) else text
 
 
 def set_color_mode(when: str) -> None:

@@ -26,24 +26,24 @@ class _Formatter(argparse.RawDescriptionHelpFormatter):
         return textwrap.wrap(" ".join(text.split()), width, break_on_hyphens=False)
 
 
-def build_parser(program: str, kind: type[CommonOptions], description: str | None) -> argparse.ArgumentParser:
+def build_parser(program: str, options_class: type[CommonOptions], description: str | None) -> argparse.ArgumentParser:
     """A parser of one command, which shows help as ``format_help``."""
     result = argparse.ArgumentParser(
         prog=program,
-        usage=format_usage(program, kind),
+        usage=format_usage(program, options_class),
         description=description,
         allow_abbrev=False,
         add_help=False,
         formatter_class=_Formatter,
     )
-    add_options(result, kind)
+    add_options(result, options_class)
     return result
 
 
-def format_usage(program: str, kind: type[CommonOptions]) -> str:
+def format_usage(program: str, options_class: type[CommonOptions]) -> str:
     """The arguments; options are below, and a list of them all is wider than a terminal."""
     words = []
-    for field in kind.FIELDS:
+    for field in options_class.FIELDS:
         if not field.flags:
             word = f"{field.metavar} ..." if field.many else str(field.metavar)
             words.append(word if field.required else f"[{word}]")
@@ -52,18 +52,20 @@ def format_usage(program: str, kind: type[CommonOptions]) -> str:
 
 
 def add_options(
-    into: argparse.ArgumentParser, kind: type[CommonOptions], completers: Mapping[str, Completer] = _NO_COMPLETERS
+    parser: argparse.ArgumentParser,
+    options_class: type[CommonOptions],
+    completers: Mapping[str, Completer] = _NO_COMPLETERS,
 ) -> None:
-    """Add what ``kind`` declares; the common options come last, in a group of their own."""
-    common = into.add_argument_group("common options")
+    """Add what ``options_class`` declares; the common options come last, in a group of their own."""
+    common = parser.add_argument_group("common options")
     shared = {field.name for field in CommonOptions.FIELDS}
     groups: dict[tuple[str, ...], Any] = {}
-    for field in kind.FIELDS:
-        group: Any = common if field.name in shared else into
-        names = next((names for names in kind.EXCLUSIVE if field.name in names), None)
-        if group is into and names is not None:
+    for field in options_class.FIELDS:
+        group: Any = common if field.name in shared else parser
+        names = next((names for names in options_class.EXCLUSIVE if field.name in names), None)
+        if group is parser and names is not None:
             if names not in groups:
-                groups[names] = into.add_mutually_exclusive_group()
+                groups[names] = parser.add_mutually_exclusive_group()
             group = groups[names]
         action = _add_field(group, field)
         if field.name in completers:
@@ -71,7 +73,7 @@ def add_options(
     common.add_argument("-h", "--help", action="help", help="show this help and exit")
 
 
-def _add_field(to: Any, field: OptionField) -> argparse.Action:
+def _add_field(group: Any, field: OptionField) -> argparse.Action:
     # SUPPRESS: a default of the inner parser would cover what was given before the command's name
     settings: dict[str, Any] = {"help": field.help.replace("%", "%%"), "default": argparse.SUPPRESS}
     if field.metavar is None:
@@ -88,5 +90,5 @@ def _add_field(to: Any, field: OptionField) -> argparse.Action:
             settings["nargs"] = argparse.REMAINDER
         elif not field.flags and not field.required:
             settings["nargs"] = "*" if field.many else "?"
-    result: argparse.Action = to.add_argument(*(sorted(field.flags, key=len) or [field.name]), **settings)
+    result: argparse.Action = group.add_argument(*(sorted(field.flags, key=len) or [field.name]), **settings)
     return result

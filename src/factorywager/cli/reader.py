@@ -64,7 +64,7 @@ class HelpRequested(Exception):  # noqa: N818 - not an error
     """``--help`` was among the arguments."""
 
 
-def parse_options(kind: type[O], words: Sequence[str], program: str, before: int = 0) -> O:
+def parse_options(options_class: type[O], words: Sequence[str], program: str, before: int = 0) -> O:
     """The options that ``words`` give.
 
     Args:
@@ -76,7 +76,7 @@ def parse_options(kind: type[O], words: Sequence[str], program: str, before: int
         NotFoundError: on Windows, a wildcard matches no file.
         HelpRequested: help was asked for.
     """
-    return _OptionParser(kind, program, before).read(kind, kind.arrange_words(words))
+    return _OptionParser(options_class, program, before).read(options_class, options_class.arrange_words(words))
 
 
 _DASH_HINT: Final = "; if an argument starts with -, put -- before it"
@@ -89,17 +89,17 @@ _SIMILARITY_CUTOFF: Final = 0.66  # of difflib's ratio: `--foo` is not near `--c
 
 
 class _OptionParser:
-    def __init__(self, kind: type[BaseOptions], program: str, before: int) -> None:
+    def __init__(self, options_class: type[BaseOptions], program: str, before: int) -> None:
         self._program = program
         self._before = before
         self._words: Sequence[str] = ()
-        self._by_flag = {flag: field for field in kind.FIELDS for flag in field.flags}
-        self._deprecated = kind.FORMER
-        self._positionals = [field for field in kind.FIELDS if not field.flags]
+        self._by_flag = {flag: field for field in options_class.FIELDS for flag in field.flags}
+        self._deprecated = options_class.FORMER
+        self._positionals = [field for field in options_class.FIELDS if not field.flags]
         self._values: dict[str, Any] = {}
         self._outdated: tuple[str, ...] = ()
 
-    def read(self, kind: type[O], words: Sequence[str]) -> O:
+    def read(self, options_class: type[O], words: Sequence[str]) -> O:
         arguments: list[str] = []
         self._words = words
         line = iter(words)
@@ -113,12 +113,12 @@ class _OptionParser:
                 if any(field.verbatim for field in self._positionals[: len(arguments)]):
                     arguments.extend(line)
         self._assign_positionals(arguments)
-        for name, *others in kind.IGNORED:
+        for name, *others in options_class.IGNORED:
             if name in self._values:
                 self._ignore(others, name)
-        for names in kind.EXCLUSIVE:
+        for names in options_class.EXCLUSIVE:
             self._check_exclusive(names)
-        options = kind(**self._values)
+        options = options_class(**self._values)
         if self._outdated:
             options.outdated = self._outdated
         return options
@@ -139,8 +139,8 @@ class _OptionParser:
             self._values[field.name] = True
             return
         if field.implied is not None and not has_value:
-            left = length_hint(line)
-            if not left or self._words[-left] not in field.choices:
+            remaining = length_hint(line)
+            if not remaining or self._words[-remaining] not in field.choices:
                 value, has_value = field.implied, "="
         text: str | None = value if has_value else next(line, None)
         if text is None:
@@ -148,30 +148,30 @@ class _OptionParser:
         self._take(field, text)
 
     def _take_deprecated(self, name: str, word: str, line: Iterator[str]) -> None:
-        now = self._deprecated[name]
-        if now in self._by_flag:
-            self._outdated += (f"{name} is deprecated; use {now}",)
-            self._option(now + word.removeprefix(name), line)
+        replacement = self._deprecated[name]
+        if replacement in self._by_flag:
+            self._outdated += (f"{name} is deprecated; use {replacement}",)
+            self._option(replacement + word.removeprefix(name), line)
         elif word != name:
             self._fail(f"{name} does not take a value")
         else:
-            self._outdated += (f"{name} is no longer needed: {now}",)
+            self._outdated += (f"{name} is no longer needed: {replacement}",)
 
     def _assign_positionals(self, arguments: list[str]) -> None:
         """Give the arguments to the fields that take them, in order."""
         missing: list[str] = []
-        left = iter(arguments)
+        remaining = iter(arguments)
         for field in self._positionals:
-            given = list(left) if field.many else list(islice(left, 1))
-            for word in given:
+            words = list(remaining) if field.many else list(islice(remaining, 1))
+            for word in words:
                 self._take(field, word)
-            if field.required and not given:
+            if field.required and not words:
                 missing.append(str(field.metavar))
         if missing:
             self._fail(
                 f"missing argument{'' if len(missing) == 1 else 's'}: {', '.join(missing)}", self._advise_quotes()
             )
-        if list(left):
+        if list(remaining):
             takes = f"at most {_format_argument_count(len(self._positionals))}" if self._positionals else "no arguments"
             self._fail(f"expected {takes}, but got {len(arguments)}")
 
@@ -188,8 +188,8 @@ class _OptionParser:
         if field.choices and text not in field.choices:
             from ..model.suggestions import suggest_name
 
-            near = suggest_name(text, field.choices)
-            suggestion = "" if near is None else f"; did you mean {near}?"
+            closest = suggest_name(text, field.choices)
+            suggestion = "" if closest is None else f"; did you mean {closest}?"
             self._fail(f"{field.label}: expected one of {', '.join(field.choices)}{suggestion}")
         value: Any = text
         if field.read is not None:
@@ -221,15 +221,15 @@ class _OptionParser:
         name = word.partition("=")[0].lstrip("-")
         flags = [flag.lstrip("-") for flag in self._by_flag if len(flag) > 2]
         longer = (flag for flag in flags if len(name) > 2 and flag.startswith(name))
-        if near := next(longer, None) or suggest_name(name, flags, cutoff=_SIMILARITY_CUTOFF):
-            self._fail(f"unknown option; did you mean --{near}?")
+        if closest := next(longer, None) or suggest_name(name, flags, cutoff=_SIMILARITY_CUTOFF):
+            self._fail(f"unknown option; did you mean --{closest}?")
         if self._is_harmless(word):
             self._fail(f"unknown option: {word}", self._advise_quotes())
-        place = f"argument {number}"
+        position = f"argument {number}"
         if number > self._before:
-            place = f"argument {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
+            position = f"argument {number - self._before} after `{self._program.partition(' ')[2] or self._program}`"
         self._fail(
-            f"unknown option in {place} (not shown, in case it is a secret)", _DASH_HINT if self._positionals else ""
+            f"unknown option in {position} (not shown, in case it is a secret)", _DASH_HINT if self._positionals else ""
         )
 
     def _is_harmless(self, word: str) -> bool:

@@ -212,9 +212,9 @@ def load(name: str) -> CommandModule:
 
 def find_module_name(name: str) -> str:
     """The full name of a command's module."""
-    family, _, act = name.partition(" ")
+    family, _, subcommand = name.partition(" ")
     for word in (name, family):
         for folder, words in _FOLDERS.items():
             if word in words:
-                return f"factorywager.{folder}.commands.{(act or family).replace('-', '_')}"
+                return f"factorywager.{folder}.commands.{(subcommand or family).replace('-', '_')}"
     return f"factorywager.cli.commands.{name.replace('-', '_').replace(' ', '_')}"

@@ -126,13 +126,13 @@ class Session(ABC):
         if not self.has_named_service:
             return self.in_project
         try:
-            below, directory = "", os.getcwd()
+            previous, directory = "", os.getcwd()
         except OSError:  # it was deleted
             return False
-        while directory != below:
+        while directory != previous:
             if os.path.lexists(os.path.join(directory, "factorywager.team")):
                 return True
-            below, directory = directory, os.path.dirname(directory)
+            previous, directory = directory, os.path.dirname(directory)
         return False
 
     @property
@@ -235,22 +235,22 @@ class Session(ABC):
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
-        links = (*self.middleware, self.changes, NewProjects(self._is_project_service))
+        middleware = (*self.middleware, self.changes, NewProjects(self._is_project_service))
         if self.ends_process and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_guard import MemoryWriteGuard
 
-            links = (*links, MemoryWriteGuard())
+            middleware = (*middleware, MemoryWriteGuard())
         elif is_sandboxed():
             from .sandbox_guard import SandboxGuard
 
-            links = (SandboxGuard(), *links)
+            middleware = (SandboxGuard(), *middleware)
         internal = isinstance(self.options, InternalOptions) and self.options.internal
         kind = Operations
         if self.dry_run:
             from ..operations.dry_run import DryRunOperations as kind  # noqa: N813 - one of the two classes
         return kind(
             store,
-            links=links,
+            links=middleware,
             timeout=self.options.timeout,
             interactive=self.interactive,
             history=self.settings.history is not False,
@@ -368,15 +368,15 @@ class Session(ABC):
 
     def _has_different_value(self, ref: Ref, value: Secret) -> bool:
         try:
-            now = self.run(self.operations.stored().get(ref))
+            current_value = self.run(self.operations.stored().get(ref))
         except (AmbiguousError, CorruptError):
             return True  # it cannot be compared, and would be lost all the same
-        if now is None:
+        if current_value is None:
             return False
         try:
-            return now != value
+            return current_value != value
         finally:
-            now.wipe()
+            current_value.wipe()
 
     def ref_to_write(self, name: str) -> Ref:
         """The entry that `ref` returns, after `check_writable`."""
@@ -465,14 +465,14 @@ class Session(ABC):
 
         replace(program)
 
-    def get_cached(self, make: Callable[[Session], T]) -> T:
+    def get_cached(self, factory: Callable[[Session], T]) -> T:
         """Return ``make(self)``, created once per command.
 
         If it has a ``close`` method, it is closed with the session.
         """
-        if make not in self._resources:
-            self._resources[make] = make(self)
-        return cast("T", self._resources[make])
+        if factory not in self._resources:
+            self._resources[factory] = factory(self)
+        return cast("T", self._resources[factory])
 
     run = staticmethod(blocking.run)
 

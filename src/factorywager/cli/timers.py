@@ -51,7 +51,7 @@ def install(
         document: makes the command's document from what is printed, or else from the path that was written.
     """
     kind = choose_scheduler(requested)
-    is_here = has_scheduler(kind)
+    is_available = has_scheduler(kind)
     text = None
     if kind == "systemd":
         path = timer.install_units(dry_run=options.dry_run)
@@ -62,18 +62,22 @@ def install(
         unload = f"`launchctl bootout gui/$(id -u)/{timer.name}`, then " if is_replaced else ""
         load = _load_agent(shlex.quote(str(path)))
         step = f"the timer starts at your next login; to start it now, run {unload}{load}"
-    elif kind == "task-scheduler" and is_here:
+    elif kind == "task-scheduler" and is_available:
         path = timer.install_task(dry_run=options.dry_run)
         text = f'schtasks /create /tn {timer.name} /xml "{path}" /f'
         step = "run the `schtasks` command above to start the timer"
     else:
         definition = timer.render(kind)
-        if not is_here:
+        if not is_available:
             session.output.warning(f"{kind} is not available on this system, so the timer cannot run here")
-        note = f"nothing was installed; {_explain_activation(kind, timer.name)}" if is_here else "nothing was installed"
+        note = (
+            f"nothing was installed; {_explain_activation(kind, timer.name)}"
+            if is_available
+            else "nothing was installed"
+        )
         return Result(lambda: document(definition), text=definition, note=note)
     note = f"{options.tense('wrote', 'write')} {path} without activating it"
-    if not is_here:
+    if not is_available:
         note += "; the timer cannot run until systemd is running"
     note += "" if options.dry_run else f"; {step}"
     return Result(lambda: document(text or str(path)), text=text, note=note)

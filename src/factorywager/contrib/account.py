@@ -79,8 +79,8 @@ class Account:
 
     def token(self) -> str:
         """Return the token. If the user is not logged in, print a hint and exit with status 3."""
-        if self._variable and (given := os.environ.get(self._variable)):
-            return given
+        if self._variable and (override := os.environ.get(self._variable)):
+            return override
         with self._session("token") as session:
             session.allow_protected(program=sys.argv)
             secret = session.run(session.operations.get(self._ref))

@@ -62,12 +62,12 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
 
     file = sys._getframe(1).f_code.co_filename
 
-    def made() -> dict[str, Any]:
+    def build() -> dict[str, Any]:
         with suppress(ValueError):  # whose text and frames may have the password
             return dict(dj_database_url.parse(_value(name, service, file), **options))
         raise ImproperlyConfigured(f"{name} is not a valid database URL")
 
-    return _now_or_later(made)
+    return _now_or_later(build)
 
 
 def _now_or_later(find: Callable[[], T]) -> T:

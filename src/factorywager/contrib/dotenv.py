@@ -175,9 +175,11 @@ def _with_references(function: F) -> F:
 
     It stays python-dotenv's code, because `find_dotenv` begins beside the first caller that is not.
     """
-    made = FunctionType(function.__code__, {**vars(main), "DotEnv": _DotEnv}, function.__name__, function.__defaults__)
-    made.__doc__, made.__annotations__ = function.__doc__, function.__annotations__
-    return cast("F", made)
+    patched = FunctionType(
+        function.__code__, {**vars(main), "DotEnv": _DotEnv}, function.__name__, function.__defaults__
+    )
+    patched.__doc__, patched.__annotations__ = function.__doc__, function.__annotations__
+    return cast("F", patched)
 
 
 load_dotenv = _with_references(main.load_dotenv)

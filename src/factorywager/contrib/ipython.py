@@ -54,13 +54,13 @@ class _SecretsMagic:
         Without names, of all that the project declares; with ``--service``, of the entries of that service, where
         ``api-token`` becomes ``api_token``.  ``--env`` sets environment variables instead, which ``!commands`` see.
         """
-        said = self._parser.parse_args(line.split())
+        arguments = self._parser.parse_args(line.split())
         try:
-            values, hidden = _load_values(said.names, said.service)
+            values, hidden = _load_values(arguments.names, arguments.service)
         except FactoryWagerError as error:
             raise UsageError(f"{error} ({error.hint})" if error.hint else str(error)) from None
         self._redactor.add(hidden)
-        if said.env:
+        if arguments.env:
             import os
 
             from ..project.inheritance import record_values

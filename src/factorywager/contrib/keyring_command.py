@@ -72,8 +72,8 @@ def _answer(argv: Sequence[str]) -> int:
             raise ArgumentValueError("missing argument USER", hint="run `factorywager-keyring --help` for usage")
         if options.verb == "get":
             return _show_password(passwords, options.service, options.user, as_json=options.output == "json")
-        act = _store if options.verb == "set" else _remove
-        return act(passwords, options.service, options.user)
+        action = _store if options.verb == "set" else _remove
+        return action(passwords, options.service, options.user)
     except StoreError as error:
         from ..addons.integrations.helpers.failures import record_failure
         from ..detection.login import strip_login

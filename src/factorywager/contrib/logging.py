@@ -80,11 +80,11 @@ def _find_calling_handler() -> logging.Handler | None:
 
     That takes no other record from a filter, as it does from 3.12 on.  So the filter gives the handler its copy.
     """
-    asking = sys._getframe(2)
-    handling = asking.f_back
-    if asking.f_code is not _FILTER or handling is None or handling.f_code is not _HANDLE:
+    frame = sys._getframe(2)
+    handling = frame.f_back
+    if frame.f_code is not _FILTER or handling is None or handling.f_code is not _HANDLE:
         return None
-    handler: logging.Handler = asking.f_locals["self"]
+    handler: logging.Handler = frame.f_locals["self"]
     return handler
 
 

@@ -263,39 +263,39 @@ def find_secret_after(name: str, data: bytes, end: int) -> tuple[int, int] | Non
     encoded = _ENCODED.search(data, max(0, end - _LONGEST_ENCODED), end)
     if _SALTS.search(name) or (encoded is not None and is_wordlike(encoded[0].decode()) is False):
         return None
-    upto = data.find(b"\0", end, end + _MAX_LOOKAHEAD)  # programs hold strings one after the other
-    upto = end + _MAX_LOOKAHEAD if upto < 0 else upto
-    found = _match_notation(name, before, data, end, upto)
+    stop = data.find(b"\0", end, end + _MAX_LOOKAHEAD)  # programs hold strings one after the other
+    stop = end + _MAX_LOOKAHEAD if stop < 0 else stop
+    found = _match_notation(name, before, data, end, stop)
     if found is None:
-        found = _NEXT_LINE.match(data, end, upto)
+        found = _NEXT_LINE.match(data, end, stop)
         if found is not None:
             return found.span("bare") if classify_value(found["bare"].decode()) is Appearance.RANDOM else None
-        return _find_on_line(name, data, end, min(upto, end + _MAX_LINE_LENGTH))
+        return _find_on_line(name, data, end, min(stop, end + _MAX_LINE_LENGTH))
     group = found.lastgroup or ""
     return found.span(group) if classify_value(found[group].decode("utf-8", "replace")) >= Appearance.PASSWORD else None
 
 
-def _match_notation(name: str, before: bytes, data: bytes, end: int, upto: int) -> re.Match[bytes] | None:
+def _match_notation(name: str, before: bytes, data: bytes, end: int, stop: int) -> re.Match[bytes] | None:
     """The match of a notation that belongs to the name."""
     if data[end : end + 1] == b"(":
         last = name.rpartition(".")[2]
         sets = _SETS.match(last) or ((before == b"." or "." in name) and not _READS.match(last))
-        return _SETTER.match(data, end, upto) if sets else None
+        return _SETTER.match(data, end, stop) if sets else None
     is_element = before in (b"<", b">", b'"', b"'", b":")
     return (
-        _DEFAULT.match(data, end, upto)
-        or _DESCRIPTION.match(data, end, upto)
-        or _DESCRIPTION_IN_YAML.match(data, end, upto)
-        or (_ELEMENT.match(data, end, upto) if is_element else None)
+        _DEFAULT.match(data, end, stop)
+        or _DESCRIPTION.match(data, end, stop)
+        or _DESCRIPTION_IN_YAML.match(data, end, stop)
+        or (_ELEMENT.match(data, end, stop) if is_element else None)
     )
 
 
-def _find_on_line(name: str, data: bytes, end: int, upto: int) -> tuple[int, int] | None:
+def _find_on_line(name: str, data: bytes, end: int, stop: int) -> tuple[int, int] | None:
     """The span of the first random word after the name, unless a word before it shows that it is no secret."""
-    if name.lower() in _PLAIN_NAMES or _CANDIDATE.match(data, end, upto) is None:
+    if name.lower() in _PLAIN_NAMES or _CANDIDATE.match(data, end, stop) is None:
         return None
-    line = data[end:upto].partition(b"\n")[0]
-    least = Appearance.DRAWN if _PASSWORDS.search(name) else Appearance.RANDOM
+    line = data[end:stop].partition(b"\n")[0]
+    min_appearance = Appearance.DRAWN if _PASSWORDS.search(name) else Appearance.RANDOM
     words = (found for found in _WORD.finditer(line) if found[0] != b"--type" and not found[0].startswith(b"<"))
     for number, found in enumerate(words):
         word = found[0].decode("utf-8", "replace")
@@ -306,6 +306,6 @@ def _find_on_line(name: str, data: bytes, end: int, upto: int) -> tuple[int, int
         ):
             return None
         is_value = not number or _MARKED.search(line, max(0, found.start() - 24), found.start()) is not None
-        if is_value and _OPAQUE.fullmatch(word) and not is_wordlike(word) and classify_value(word) >= least:
+        if is_value and _OPAQUE.fullmatch(word) and not is_wordlike(word) and classify_value(word) >= min_appearance:
             return end + found.start(), end + found.end()
     return None

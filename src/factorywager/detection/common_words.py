@@ -55,9 +55,9 @@ def is_ordinary(text: str, names: Iterable[str]) -> bool:
     """
     if text.lower() in _WORDS or is_placeholder(text):
         return True
-    judged = [classify_name(name, text) for name in names]
-    if True in judged:
+    verdicts = [classify_name(name, text) for name in names]
+    if True in verdicts:
         return False
     if _FORM.fullmatch(text) or _WORD.fullmatch(text):
         return True
-    return all(each is False for each in judged) and _SETTING.fullmatch(text) is not None
+    return all(each is False for each in verdicts) and _SETTING.fullmatch(text) is not None

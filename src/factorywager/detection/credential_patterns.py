@@ -39,8 +39,10 @@ def _parse_rows(text: str) -> tuple[CredentialPattern, ...]:
     """Rows of four columns, with two spaces between them; marks are separated by commas."""
     rows = (tuple(column for column in line.split("  ") if column.strip()) for line in text.strip().splitlines())
     return tuple(
-        CredentialPattern(a.strip(), b.strip(), d.strip().replace("%UUID%", _UUID), tuple(c.strip().split(",")))
-        for a, b, c, d in rows
+        CredentialPattern(
+            issuer.strip(), what.strip(), pattern.strip().replace("%UUID%", _UUID), tuple(marks.strip().split(","))
+        )
+        for issuer, what, marks, pattern in rows
     )
 
 

@@ -82,9 +82,9 @@ def classify_value(text: str) -> Appearance:
         from urllib.parse import unquote
 
         text = unquote(text, errors="replace")
-    inner = _decode_base64_text(text)
-    if inner is not None:
-        return classify_value(inner.partition(":")[2] if ":" in inner else inner)  # a login, or words
+    decoded = _decode_base64_text(text)
+    if decoded is not None:
+        return classify_value(decoded.partition(":")[2] if ":" in decoded else decoded)  # a login, or words
     if (
         len(text) < _MIN_LENGTH
         or lookalikes.is_example(text)
@@ -92,8 +92,8 @@ def classify_value(text: str) -> Appearance:
         or lookalikes.is_public(text)
     ):
         return Appearance.NOTHING
-    seen = _classify_shape(text)
-    return Appearance.NOTHING if seen and describe_indirect_value(text) is not None else seen
+    appearance = _classify_shape(text)
+    return Appearance.NOTHING if appearance and describe_indirect_value(text) is not None else appearance
 
 
 def _decode_base64_text(text: str) -> str | None:
@@ -127,23 +127,23 @@ def _classify_shape(text: str) -> Appearance:  # noqa: PLR0911 - one form after 
 
 def _is_random_despite_symbols(text: str, bits: float) -> bool:
     """Whether a text that looks like code or a path is nevertheless random."""
-    spelled = is_wordlike(text)
-    if spelled is None:
-        signs = set(text) & set("!@#$%^&*")
+    wordlike = is_wordlike(text)
+    if wordlike is None:
+        symbols = set(text) & set("!@#$%^&*")
         return (len(text) >= _VERY_LONG and bits >= _MANY_BITS) or (
-            len(text) >= _MIN_GENERATED_LENGTH and len(signs) > 2
+            len(text) >= _MIN_GENERATED_LENGTH and len(symbols) > 2
         )
-    return len(text) >= _LONG and not spelled
+    return len(text) >= _LONG and not wordlike
 
 
 def _classify_generated(text: str, bits: float) -> Appearance:
     """Classify a text that does not consist of words: a long one with mixed characters is random."""
     if len(text) >= _LONG and bits >= _MIXED_BITS:
         return Appearance.RANDOM
-    is_one = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_wordlike(text) is not True
+    is_single_token = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_wordlike(text) is not True
     return (
         Appearance.DRAWN
-        if is_one and len(text) >= _MIN_GENERATED_LENGTH and bits >= _GENERATED_BITS
+        if is_single_token and len(text) >= _MIN_GENERATED_LENGTH and bits >= _GENERATED_BITS
         else Appearance.PASSWORD
     )
 
@@ -153,10 +153,10 @@ def _classify_words(text: str, pieces: int, digits: int, bits: float) -> Appeara
     if (is_wordlike(text) is False and not _ABBREVIATIONS.fullmatch(text)) or _has_random_case(text, digits):
         return _classify_generated(text, bits)
     if pieces == 1:
-        names_something = len(_CAPITALIZED.findall(text)) > 2
-        return Appearance.WORD if digits and 8 <= len(text) <= 24 and not names_something else Appearance.NOTHING
-    odd = set(text) & set("!@#$%^&*?") and not _PATH_OF_NAMES.match(text)
-    return Appearance.PASSWORD if odd and digits and len(text) >= 8 else Appearance.NOTHING
+        is_camel_name = len(_CAPITALIZED.findall(text)) > 2
+        return Appearance.WORD if digits and 8 <= len(text) <= 24 and not is_camel_name else Appearance.NOTHING
+    has_symbols = set(text) & set("!@#$%^&*?") and not _PATH_OF_NAMES.match(text)
+    return Appearance.PASSWORD if has_symbols and digits and len(text) >= 8 else Appearance.NOTHING
 
 
 def _has_random_case(text: str, digits: int) -> bool:
@@ -170,6 +170,6 @@ def _has_random_case(text: str, digits: int) -> bool:
 
 def _is_camel_case(text: str) -> bool:
     """Whether this is an identifier such as ``getX509CertificateFromPem2``: words and few digits, and nothing else."""
-    humps = _CAMEL_CASE_PARTS.findall(text)
-    long = sum(len(each) for each in humps if len(each) > 3 and each.isalpha() and is_word(each))
-    return long * 10 > len(text) * 5
+    parts = _CAMEL_CASE_PARTS.findall(text)
+    word_letters = sum(len(each) for each in parts if len(each) > 3 and each.isalpha() and is_word(each))
+    return word_letters * 10 > len(text) * 5

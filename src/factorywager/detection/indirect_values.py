@@ -59,8 +59,8 @@ _NEED_SLASHES: Final = frozenset(
 _NAME: Final = r"[A-Za-z_][A-Za-z0-9_.-]{0,100}"
 # Each expression with its marks, as in `MarkedPattern`.
 _FORMS: Final = tuple(
-    (MarkedPattern(f"(?s){pattern}", marks), what)
-    for pattern, marks, what in (
+    (MarkedPattern(f"(?s){pattern}", marks), description)
+    for pattern, marks, description in (
         (r"ref\+[a-z][a-z0-9+-]{1,30}:.+|secretref\+[a-z].+", ("ref+",), "a reference of vals (ref+)"),
         (r"encrypted:[A-Za-z0-9+/=_-]+", ("encrypted:",), "encrypted by dotenvx"),
         (r"ENC\[.*\]", ("ENC[",), "encrypted by sops or eyaml"),
@@ -134,8 +134,8 @@ _FORMS: Final = tuple(
 )
 # These count wherever they are in the value, because the whole changes with that part.
 _EMBEDDED_FORMS: Final = tuple(
-    (MarkedPattern(pattern, marks), what)
-    for pattern, marks, what in (
+    (MarkedPattern(pattern, marks), description)
+    for pattern, marks, description in (
         (r"\{\{[^{}]{1,300}\}\}|\{%[^{}]{1,300}%\}|<%[^<>]{1,300}%>", ("{{", "{%", "<%"), "made of a template"),
         (
             rf"\$\{{\{{?[^{{}}$]{{1,300}}\}}|#\{{{_NAME}(?:[.\[(][^{{}}]{{0,300}})?\}}#?",
@@ -190,23 +190,23 @@ def describe_indirect_value(text: str) -> str | None:
     reference = _describe_reference(text)
     if reference is not None:
         return reference
-    for pattern, what in _FORMS:
+    for pattern, description in _FORMS:
         if pattern.fullmatch(text):
-            return what
-    for pattern, what in _EMBEDDED_FORMS:
+            return description
+    for pattern, description in _EMBEDDED_FORMS:
         if pattern.search(text):
-            return what
+            return description
     return None
 
 
 def _describe_reference(text: str) -> str | None:
     scheme = text.partition(":")[0].lower()
-    keeper = _REFERENCE_SCHEMES.get(scheme)
-    if keeper is None or (found := _SCHEME.fullmatch(text)) is None:
+    provider = _REFERENCE_SCHEMES.get(scheme)
+    if provider is None or (found := _SCHEME.fullmatch(text)) is None:
         return None
     slashes = found[2]
     if (not slashes and scheme in _NEED_SLASHES) or _ACCOUNT.match(found[3]):
         return None
-    if keeper.startswith(("a ", "the environment", "encrypted")):
-        return f"{'encrypted text' if keeper.startswith('encrypted') else 'a reference to ' + keeper} ({scheme}:)"
-    return f"a reference of {keeper} ({scheme}:{slashes or ''})"
+    if provider.startswith(("a ", "the environment", "encrypted")):
+        return f"{'encrypted text' if provider.startswith('encrypted') else 'a reference to ' + provider} ({scheme}:)"
+    return f"a reference of {provider} ({scheme}:{slashes or ''})"

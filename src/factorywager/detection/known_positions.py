@@ -259,8 +259,8 @@ def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None
             searched for all marks.
     """
     for number, end in _find_mark_ends(data) if ends is None else ends:
-        for begin, upto in POSITIONS[number].secrets(data, end):
-            yield POSITIONS[number].what, begin, upto
+        for begin, stop in POSITIONS[number].secrets(data, end):
+            yield POSITIONS[number].what, begin, stop
 
 
 def _find_mark_ends(data: bytes) -> Iterator[tuple[int, int]]:

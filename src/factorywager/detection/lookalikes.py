@@ -198,19 +198,19 @@ def is_identifier(text: str) -> bool:
     return plain != text and not any(map(str.isdigit, plain)) and is_wordlike(plain) is not False
 
 
-def is_sequential(text: str, least: float = 0.5) -> bool:
+def is_sequential(text: str, min_ratio: float = 0.5) -> bool:
     """Whether most characters follow each other in the alphabet or on a keyboard: ``abcd1234efgh``, ``a1b2c3d4e5``.
 
     Args:
-        least: the share of them; more if letters and digits take turns.
+        min_ratio: the share of them; more if letters and digits take turns.
     """
     lower = [character for character in text.lower() if character.isalnum()]
     if len(lower) < _MIN_SEQUENCE_LENGTH:
         return False
     pairs = list(pairwise(lower))
-    followed = sum((first, second) in _NEIGHBOURS or (second, first) in _NEIGHBOURS for first, second in pairs)
-    by_turns = sum(pair in _NEIGHBOURS for pair in zip(lower, lower[2:], strict=False))
-    return followed > least * len(pairs) or by_turns > (least + _ALTERNATING_MARGIN) * (len(pairs) - 1)
+    adjacent = sum((first, second) in _NEIGHBOURS or (second, first) in _NEIGHBOURS for first, second in pairs)
+    alternating = sum(pair in _NEIGHBOURS for pair in zip(lower, lower[2:], strict=False))
+    return adjacent > min_ratio * len(pairs) or alternating > (min_ratio + _ALTERNATING_MARGIN) * (len(pairs) - 1)
 
 
 def _has_only_common_words(text: str) -> bool:

@@ -51,8 +51,8 @@ class MarkedPattern:
         """The compiled expression; ``None`` if the text lacks a mark."""
         if text.isascii() or not self._ignores_case:  # `re` takes a long s (U+017F) for an s; `str.lower` does not
             text = text.lower() if self._ignores_case else text
-            for either in self.marks:
-                for mark in either:
+            for alternatives in self.marks:
+                for mark in alternatives:
                     if mark in text:
                         break
                 else:

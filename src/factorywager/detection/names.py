@@ -117,13 +117,13 @@ def classify_name(key: str, text: str) -> bool | None:
         return False
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
-    passed: list[str] = []  # the words after the current one, all inconclusive
+    following: list[str] = []  # the words after the current one, all inconclusive
     for at in range(len(words) - 1, -1, -1):
-        qualified = all(each.isdigit() or each in _QUALIFIERS for each in passed)
+        qualified = all(each.isdigit() or each in _QUALIFIERS for each in following)
         verdict = _classify_last_word(words[: at + 1], text, last=qualified, alone=alone)
         if verdict is not None:
             return verdict
-        passed.append(words[at])
+        following.append(words[at])
     return False if "public" in words[-2:] else None
 
 
@@ -131,8 +131,8 @@ def explains_random_value(key: str) -> bool:
     """Whether a setting's name leads one to expect a random value, as CLIENT_ID does and PRIMARY_KEY does not."""
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _NON_SECRET_KEY_KINDS, _NON_SECRET_TOKEN_KINDS)
-    telling = next((word for word in reversed(words) if any(word in each for each in kinds)), None)
-    return telling is None or telling in _RANDOM_BY_NATURE
+    significant = next((word for word in reversed(words) if any(word in each for each in kinds)), None)
+    return significant is None or significant in _RANDOM_BY_NATURE
 
 
 def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: bool) -> bool | None:

@@ -106,9 +106,9 @@ class _KubernetesSecret(CredentialPosition):
         if data[end : end + 1].isalnum():
             return
         first, last = max(0, end - _MAX_MANIFEST_CONTEXT), min(len(data), end + _MAX_MANIFEST_CONTEXT)
-        borders = [first, last, *(each.start() for each in _DOCUMENTS.finditer(data, first, last))]
-        first = max(border for border in borders if border < end)
-        last = min(border for border in borders if border >= end)
+        boundaries = [first, last, *(each.start() for each in _DOCUMENTS.finditer(data, first, last))]
+        first = max(border for border in boundaries if border < end)
+        last = min(border for border in boundaries if border >= end)
         for part in _DATA.finditer(data, first, last):
             yield from _values(data, part, last)
 
@@ -117,16 +117,16 @@ def _values(data: bytes, part: re.Match[bytes], last: int) -> Iterator[tuple[int
     """Yield the spans of the secret values below ``data:``."""
     at = part.end() + 1
     while at < last:
-        upto = data.find(b"\n", at, last) + 1 or last
-        line = data[at:upto]
+        stop = data.find(b"\n", at, last) + 1 or last
+        line = data[at:stop]
         if line.strip() and len(line) - len(line.lstrip()) <= len(part[1]):
             return
         found = _MEMBER.match(data, at, last)
         if found is not None:
-            upto = max(upto, found.end())
+            stop = max(stop, found.end())
             if _is_secret(found[1].decode("latin-1")):
                 yield found.span(1)
-        at = upto
+        at = stop
 
 
 def _is_secret(text: str) -> bool:

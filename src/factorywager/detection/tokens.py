@@ -56,9 +56,9 @@ class TokenKind(NamedTuple):
         """Whether a text of this shape is a credential: with a weak mark, words can have the same shape."""
         if not self.is_weak:
             return True
-        drawn = text[-_RANDOM_TAIL:]
-        digits = sum(character.isdigit() for character in drawn)
-        return digits >= _ENOUGH_DIGITS or (digits > 0 and not is_wordlike(drawn))
+        tail = text[-_RANDOM_TAIL:]
+        digits = sum(character.isdigit() for character in tail)
+        return digits >= _ENOUGH_DIGITS or (digits > 0 and not is_wordlike(tail))
 
 
 _GITHUB: Final = "Delete it in GitHub under Settings, Developer settings, and check the security log."

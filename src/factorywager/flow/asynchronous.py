@@ -42,8 +42,8 @@ async def run(flow: Flow[T]) -> T:
         return end.value  # type: ignore[no-any-return]
     except BaseException as error:
         scrub_error(error)
-        if (reason := understood(error)) is error:
+        if (translated := understood(error)) is error:
             raise
-        raise reason from None
+        raise translated from None
     finally:
         flow.close()

@@ -36,9 +36,9 @@ def run(flow: Flow[T]) -> T:
         return end.value  # type: ignore[no-any-return]
     except BaseException as error:
         scrub_error(error)
-        if (reason := understood(error)) is error:
+        if (translated := understood(error)) is error:
             raise
-        raise reason from None
+        raise translated from None
     finally:
         flow.close()
 
@@ -54,21 +54,21 @@ def scrub_error(error: BaseException) -> None:
     standard library are cleared, never the application's.
     """
     seen = set()
-    reason: BaseException | None = error
-    while reason is not None and id(reason) not in seen:  # an application can create a cycle
-        seen.add(id(reason))
-        traceback = reason.__traceback__
+    current: BaseException | None = error
+    while current is not None and id(current) not in seen:  # an application can create a cycle
+        seen.add(id(current))
+        traceback = current.__traceback__
         while traceback is not None:
             file = traceback.tb_frame.f_code.co_filename
             if file.startswith(_PACKAGE_DIR) or (file.startswith(_STDLIB_DIR) and not file.startswith(_SITE_PACKAGES)):
                 with contextlib.suppress(RuntimeError):  # the frame is still executing
                     traceback.tb_frame.clear()
             traceback = traceback.tb_next
-        if reason.__suppress_context__ or (
-            isinstance(reason, FactoryWagerError) and _was_caught_by_library(reason.__context__)
+        if current.__suppress_context__ or (
+            isinstance(current, FactoryWagerError) and _was_caught_by_library(current.__context__)
         ):
-            reason.__context__ = None
-        reason = reason.__cause__ or reason.__context__
+            current.__context__ = None
+        current = current.__cause__ or current.__context__
 
 
 def _was_caught_by_library(error: BaseException | None) -> bool:

@@ -61,22 +61,22 @@ class ForkGuard:
         Returns:
             ``False`` if the fork did not end in time: then there is nothing to `leave`.
         """
-        me, inside = get_ident(), self._inside
-        if me in inside:
-            inside[me] += 1
+        thread_id, inside = get_ident(), self._inside
+        if thread_id in inside:
+            inside[thread_id] += 1
             return True
         # Register first, then check. A forking thread does the same, so one of the two sees the other.
-        inside[me] = 1
-        if not self._forkers or me in self._forkers:
+        inside[thread_id] = 1
+        if not self._forkers or thread_id in self._forkers:
             return True
-        inside.pop(me, None)
-        return self._enter_later(me, deadline)
+        inside.pop(thread_id, None)
+        return self._enter_later(thread_id, deadline)
 
     def try_enter(self) -> bool:
         """Enter a critical section without waiting, unless a fork is in progress."""
         return self.enter(_NO_WAIT)
 
-    def _enter_later(self, me: int, deadline: Deadline | None) -> bool:
+    def _enter_later(self, thread_id: int, deadline: Deadline | None) -> bool:
         began = time.monotonic()
         while True:
             if deadline is not None and deadline.passed:
@@ -85,18 +85,18 @@ class ForkGuard:
             # No fork takes this long, so the forking thread was interrupted before it could unregister.
             if time.monotonic() - began > 2 * _FORK_TIMEOUT:
                 self._forkers.clear()
-            self._inside[me] = 1
+            self._inside[thread_id] = 1
             if not self._forkers:
                 return True
-            self._inside.pop(me, None)
+            self._inside.pop(thread_id, None)
 
     def leave(self) -> None:
         """Leave a critical section."""
-        me, inside = get_ident(), self._inside
-        if inside[me] == 1:
-            del inside[me]
+        thread_id, inside = get_ident(), self._inside
+        if inside[thread_id] == 1:
+            del inside[thread_id]
         else:
-            inside[me] -= 1
+            inside[thread_id] -= 1
 
     @property
     def outermost(self) -> bool:
@@ -113,16 +113,16 @@ class ForkGuard:
 
     def before_fork(self) -> None:
         """Wait until no thread is in a critical section, and block new ones."""
-        me = get_ident()
+        thread_id = get_ident()
         began = time.monotonic()
         while True:
-            self._forkers[me] = False  # each time: a signal handler that forks meanwhile takes it away
-            if me in self._inside:
+            self._forkers[thread_id] = False  # each time: a signal handler that forks meanwhile takes it away
+            if thread_id in self._inside:
                 return
             waited = time.monotonic() - began
-            quiet = not self._inside
-            if quiet and (waited > _IMPORT_TIMEOUT or not _is_importing()):
-                self._forkers[me] = True
+            is_idle = not self._inside
+            if is_idle and (waited > _IMPORT_TIMEOUT or not _is_importing()):
+                self._forkers[thread_id] = True
                 return
             if waited > _FORK_TIMEOUT:
                 return
@@ -134,13 +134,13 @@ class ForkGuard:
 
     def after_fork(self) -> None:
         """Forget the sections of the parent's other threads, which do not exist in the child."""
-        me = get_ident()
-        depth = self._inside.get(me, 0)
+        thread_id = get_ident()
+        depth = self._inside.get(thread_id, 0)
         # A thread may have registered a section without entering it, so trust what `before_fork` saw.
-        self.broken = self.broken or bool(self._inside and not self._forkers.get(me))
+        self.broken = self.broken or bool(self._inside and not self._forkers.get(thread_id))
         self._inside.clear()
         if depth:
-            self._inside[me] = depth
+            self._inside[thread_id] = depth
         self._forkers.clear()
 
 

@@ -61,8 +61,8 @@ class Gather(Request["list[FlowResult[T]]"]):
 
         for number, flow in enumerate(self._flows):
             threading.Thread(target=task, args=(number, flow), name="factorywager-flow", daemon=True).start()
-        ended: list[FlowResult[T] | None] = [None] * len(self._flows)
-        while None in ended:
+        results: list[FlowResult[T] | None] = [None] * len(self._flows)
+        while None in results:
             try:
                 number, outcome = done.get(timeout=self._deadline.remaining())
             except Empty:
@@ -71,8 +71,8 @@ class Gather(Request["list[FlowResult[T]]"]):
                 continue  # see `pause_deadlines`
             if isinstance(outcome, BaseException):
                 raise outcome
-            ended[number] = outcome
-        return [self._make_timeout_result() if each is None else each for each in ended]
+            results[number] = outcome
+        return [self._make_timeout_result() if each is None else each for each in results]
 
     async def perform_async(self) -> list[FlowResult[T]]:
         import asyncio

@@ -12,7 +12,7 @@ from ..errors import DeadlineError
 MAX_TIMEOUT: Final = 1_000_000.0
 
 DIALOG_SECONDS: Final = 120.0  # to notice a dialog and type a password; a caller's own timeout replaces it
-_NO_DIALOG: Final = 0.1  # seconds; nobody answers faster
+_MIN_DIALOG_SECONDS: Final = 0.1  # seconds; nobody answers faster
 
 
 class _DefaultTimeout(float):
@@ -56,7 +56,7 @@ class wait_for_dialog:  # noqa: N801 - used like a function
     def __exit__(self, kind: object, error: object, traceback: object) -> None:
         if self._is_paused:
             self._span[1] = time.monotonic()
-            if isinstance(error, DeadlineError) or self._span[1] - self._span[0] < _NO_DIALOG:
+            if isinstance(error, DeadlineError) or self._span[1] - self._span[0] < _MIN_DIALOG_SECONDS:
                 _pauses.remove(self._span)
 
 

@@ -81,18 +81,18 @@ def _copy_for_facade(
     method: Callable[..., Any], facade: type[Blocking] | type[Asynchronous], name: str
 ) -> Callable[..., Any]:
     """Copy a method for the facade, so that errors, ``help()`` and signatures show the public name."""
-    own: Any = FunctionType(method.__code__, method.__globals__, name, method.__defaults__, method.__closure__)
-    functools.update_wrapper(own, method)
-    del own.__wrapped__
-    own.__kwdefaults__ = method.__kwdefaults__
-    own.__qualname__ = f"{facade.__name__}.{name}"
-    own.__module__ = facade.__module__
-    returns = str(own.__annotations__.get("return", ""))
+    clone: Any = FunctionType(method.__code__, method.__globals__, name, method.__defaults__, method.__closure__)
+    functools.update_wrapper(clone, method)
+    del clone.__wrapped__
+    clone.__kwdefaults__ = method.__kwdefaults__
+    clone.__qualname__ = f"{facade.__name__}.{name}"
+    clone.__module__ = facade.__module__
+    returns = str(clone.__annotations__.get("return", ""))
     if returns.startswith("Flow[") and returns.endswith("]"):
         value = returns.removeprefix("Flow[").removesuffix("]")
-        given = f"Coroutine[Any, Any, {value}]" if issubclass(facade, Asynchronous) else value
-        own.__annotations__ = {**own.__annotations__, "return": given}
-    return own  # type: ignore[no-any-return]
+        return_type = f"Coroutine[Any, Any, {value}]" if issubclass(facade, Asynchronous) else value
+        clone.__annotations__ = {**clone.__annotations__, "return": return_type}
+    return clone  # type: ignore[no-any-return]
 
 
 def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any]) -> Callable[..., Any]:
@@ -106,9 +106,9 @@ def _wrap_async(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], Any])
         except BaseException as error:
             args = kwargs = None  # type: ignore[assignment]
             scrub_error(error)
-            if (reason := understood(error)) is error:
+            if (translated := understood(error)) is error:
                 raise
-            raise reason from None
+            raise translated from None
         coroutine = drive(flow)
         coroutine.__name__ = name
         coroutine.__qualname__ = qualified
@@ -141,9 +141,9 @@ def _wrap_blocking(method: Callable[..., Flow[T]], drive: Callable[[Flow[T]], An
         except BaseException as error:
             args = kwargs = None  # type: ignore[assignment]
             scrub_error(error)
-            if (reason := understood(error)) is error:
+            if (translated := understood(error)) is error:
                 raise
-            raise reason from None
+            raise translated from None
         args = kwargs = None  # type: ignore[assignment]  # what is passed as `str` must not be in an error's frames
         return drive(flow)
 

@@ -40,8 +40,8 @@ class _Workers:
                 with contextlib.suppress(RuntimeError):
                     thread.start()
                     self._threads += 1
-            served = self._threads > 0
-        if served:
+            has_threads = self._threads > 0
+        if has_threads:
             self._queue.put(task)
         else:
             task()

@@ -71,21 +71,23 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file, wide=True)
     is_json = document.text.lstrip().startswith(("{", "["))
     accounts = _read_json(document) if is_json else _read_urls(document)
-    founds: list[FoundValue] = []
+    found_values: list[FoundValue] = []
     for path, account in zip(_name_accounts(accounts), accounts, strict=True):
-        check_value_limits(path, len(founds), document)
+        check_value_limits(path, len(found_values), document)
         if has_surrogate(account.issuer + account.account + account.note):
             raise CorruptError(f"{file}: an account's name or note is not valid Unicode (unpaired surrogate)")
         try:
             url, origin = account.read().write_url(account.issuer, account.account), account.origin
         except CorruptError as error:
             url, origin = _UNREAD, account.origin or ValueOrigin(error.message, outside=False)
-        founds.append(
+        found_values.append(
             FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin)
         )
         if account.note:
-            founds.append(FoundValue(join_key_path((*path, "notes")), account.note, secret=True, origin=account.origin))
-    return founds
+            found_values.append(
+                FoundValue(join_key_path((*path, "notes")), account.note, secret=True, origin=account.origin)
+            )
+    return found_values
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -186,8 +188,8 @@ def _is_encrypted(root: Any) -> bool:
 
 def _find_items(root: Any) -> tuple[Callable[[Any], _Account], list[Any]] | None:
     """The reader of the app that wrote a document, and the document's accounts."""
-    for reader, items, is_own in _list_layouts(root):
-        if any(isinstance(item, dict) and is_own(item) for item in items):
+    for reader, items, is_account in _list_layouts(root):
+        if any(isinstance(item, dict) and is_account(item) for item in items):
             return reader, items
     return None
 

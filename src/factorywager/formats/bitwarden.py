@@ -45,7 +45,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and is_one(leaf.value)]
     hidden = {key.removesuffix("type") + "value" for key in types}
     trashed = {leaf.key.rpartition(".")[0] for leaf in leaves if leaf.key.endswith("].deletedDate") and leaf.value}
-    founds = []
+    found_values = []
     for leaf in leaves:
         if key := names(leaf.key):
             secret = True if leaf.key in hidden or _SECRET.search(leaf.key) else None
@@ -54,9 +54,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
                 found = found._replace(origin=_TRASHED)
             elif _ATTACHMENT.match(leaf.key):
                 found = found._replace(origin=MISSING_ATTACHMENT)
-            founds.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
-    founds = title_accounts(founds, names.accounts)
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+            found_values.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
+    found_values = title_accounts(found_values, names.accounts)
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -346,8 +346,8 @@ def _find_in_json(key: str, text: str) -> str | None:
         suspicion = find_suspicion(name, value)
         # Names such as "auth" and "cookie" also hold settings: `{"auth": "none"}`.
         is_word = len(value) < 12 or " " in value or is_plain(value) or not any(map(str.isdigit, value))
-        is_telling = any(mark in name.lower() for mark in ("pass", "secret", "token"))
-        if suspicion is not None and (suspicion.reason != "name" or is_telling or not is_word):
+        has_secret_name = any(mark in name.lower() for mark in ("pass", "secret", "token"))
+        if suspicion is not None and (suspicion.reason != "name" or has_secret_name or not is_word):
             return "JSON with a secret"
     return None
 

@@ -26,8 +26,8 @@ def _words(text: str) -> frozenset[str]:
 
 def fold_name(text: str) -> str:
     """A name without its accents, marks and spaces, in small letters: ``motdepasse`` for ``Mot de passe``."""
-    apart = unicodedata.normalize("NFKD", text.casefold())
-    return "".join(character for character in apart if character.isalnum())
+    decomposed = unicodedata.normalize("NFKD", text.casefold())
+    return "".join(character for character in decomposed if character.isalnum())
 
 
 def _names(text: str) -> frozenset[str]:
@@ -121,9 +121,9 @@ def is_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
     names = [strip_decoration(cell.strip()) for cell in cells if cell.strip()]
     if sum(map(has_known_words, names)) * 2 > len(names):
         return True
-    looks = sum(has_known_words(name) or is_plain(name) for name in names)
+    name_count = sum(has_known_words(name) or is_plain(name) for name in names)
     has_password = any(_is_password_column(name, is_header=False) for name in names)
-    return has_password and looks * 2 > len(names) and not any("://" in name for name in names)
+    return has_password and name_count * 2 > len(names) and not any("://" in name for name in names)
 
 
 class Columns(NamedTuple):
@@ -159,8 +159,8 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
     """The columns of a table, from the row that names them."""
     names = [cell.strip() for cell in cells]
     numbers = {int(each) - 1 for each in chosen if each.isdecimal()}
-    own = {at for at, name in enumerate(names) if name.casefold() in chosen or at in numbers}
-    passwords = frozenset(own | {at for at, name in enumerate(names) if _is_password_column(name, is_header=True)})
+    selected = {at for at, name in enumerate(names) if name.casefold() in chosen or at in numbers}
+    passwords = frozenset(selected | {at for at, name in enumerate(names) if _is_password_column(name, is_header=True)})
     # any other text is not shown, because it may be a value
     shown = [
         name if at in passwords or has_known_words(name) or is_plain(strip_decoration(name)) else ""
@@ -239,33 +239,35 @@ def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
 
 def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
     """The values of a row of pairs, which begin after its title."""
-    made = []
+    values = []
     for at, cell in enumerate(_labels(row)):
         name = cell.strip().lstrip(_MARK).strip()
         is_secret = cell.strip().startswith(_MARK) or is_password(name)
         shown = name if is_secret or has_known_words(name) or is_plain(name) else ""
-        made.append(LabelledValue(shown, 2 * at + 2, 2 * at + 3, is_secret))
+        values.append(LabelledValue(shown, 2 * at + 2, 2 * at + 3, is_secret))
     if len(row) > 1 and len(row) % 2 == 0:
-        made.append(LabelledValue("note", len(row) - 1, len(row), secret=False))
-    return made
+        values.append(LabelledValue("note", len(row) - 1, len(row), secret=False))
+    return values
 
 
 def parse_labelled_lines(text: str) -> list[LabelledValue]:
     """The values of a field that is a login in lines; none for any other text."""
-    made: list[LabelledValue] = []
+    values: list[LabelledValue] = []
     for line in _LINE.finditer(text):
         found = _LABELLED.fullmatch(line[0])
         if found is not None:
             begin, end = (line.start() + at for at in found.span("value"))
-            if made and made[0].label in _KIND:  # a program wrote it, so a space after the colon is part of the value
+            if (
+                values and values[0].label in _KIND
+            ):  # a program wrote it, so a space after the colon is part of the value
                 begin = line.start() + found.end("label") + 1
             is_secret = is_password(found["label"]) or says_secret(found["label"], found["value"]) is True
-            made.append(LabelledValue(found["label"], begin, end, is_secret))
+            values.append(LabelledValue(found["label"], begin, end, is_secret))
         elif line[0].strip():
-            if not made or made[0].label not in _KIND:
+            if not values or values[0].label not in _KIND:
                 return []
-            made[-1] = made[-1]._replace(end=line.end())
-    return made if any(each.secret for each in made) else []
+            values[-1] = values[-1]._replace(end=line.end())
+    return values if any(each.secret for each in values) else []
 
 
 def _labels(row: Sequence[str]) -> Sequence[str]:

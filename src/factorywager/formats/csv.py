@@ -58,7 +58,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     """
     document = Document(raw, file, wide=True)
     values = list(_values(document, chosen))
-    founds = [
+    found_values = [
         FoundValue(
             join_key_path(value.path),
             value.field.text,
@@ -72,15 +72,15 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
     if any(value.secret for value in values) or not (SEEDS | CARDS).isdisjoint(labels):
         secrets = list_secret_labels(labels)
-        founds = [
+        found_values = [
             _mark_item_field(found, label) if label in secrets else found
-            for found, label in zip(founds, labels, strict=True)
+            for found, label in zip(found_values, labels, strict=True)
         ]
     rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
         rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
-    founds = title_accounts(founds, {row: find_account(fields) for row, fields in rows.items()})
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment, chosen))
+    found_values = title_accounts(found_values, {row: find_account(fields) for row, fields in rows.items()})
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
 def _mark_item_field(found: FoundValue, label: str) -> FoundValue:
@@ -132,17 +132,17 @@ def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     is_keepass = table.columns is not None and set(table.columns.names).issuperset(_KEEPASS_COLUMNS)
     is_escaped = is_keepass and f'"{_KEEPASS_COLUMNS[1]}"' in document.text  # a spreadsheet drops these quotes
     layout, rows = resolve_layout(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
-    doubling = (_UNESCAPED,) if layout.is_escaped else (_DOUBLED,) if is_keepass else ()
+    backslash_remarks = (_UNESCAPED,) if layout.is_escaped else (_DOUBLED,) if is_keepass else ()
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
-    every = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
+    cells = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
     count = 0
-    for row, column, field, secret in every:
+    for row, column, field, secret in cells:
         for part in _split_cell(document, layout, (*row, *column), field, secret):
             check_value_limits(part.path, count, document)
             count += 1
             is_doubled = "\\\\" in document.text[part.field.begin : part.field.end]
-            value = part._replace(row=row, remarks=part.remarks + (doubling if is_doubled else ()))
+            value = part._replace(row=row, remarks=part.remarks + (backslash_remarks if is_doubled else ()))
             yield _unescape_html(value) if is_encoded else value
 
 
@@ -152,30 +152,30 @@ def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
     Raises:
         CorruptError: no row names the columns.
     """
-    every = preview_table(document.text, tabs=document.file.lower().endswith(".tsv"))
-    if not every:
+    previews = preview_table(document.text, tabs=document.file.lower().endswith(".tsv"))
+    if not previews:
         return None
-    for layout, rows in every:
+    for layout, rows in previews:
         if (first := find_first_pair_row(rows)) is not None:
             return _Table(layout, first, None)
-    for layout, rows in every:
+    for layout, rows in previews:
         at = next((at for at, row in enumerate(rows) if len(row) > 1 and is_header_row(row, chosen)), None)
         if at is not None:
             if any(sum(map(bool, map(str.strip, row))) > 1 for row in rows[:at]):
                 document.reject(layout.begin, "unexpected data above the header row", "remove this line")
-            head, there = parse_header_row(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
-            if absent := [each for each in chosen if not each.isdecimal() and each not in there]:
-                hint = f"available columns: {', '.join(filter(None, head.names))}"
+            columns, header_names = parse_header_row(rows[at], chosen), [cell.strip().casefold() for cell in rows[at]]
+            if absent := [each for each in chosen if not each.isdecimal() and each not in header_names]:
+                hint = f"available columns: {', '.join(filter(None, columns.names))}"
                 document.reject(layout.begin, f"column not found: {', '.join(absent)}", hint)
-            return _Table(layout, at + 1, head)
-    layout, rows = max(every, key=lambda each: len(each.rows[0]))
+            return _Table(layout, at + 1, columns)
+    layout, rows = max(previews, key=lambda each: len(each.rows[0]))
     if len(rows[0]) == 1 and is_header_row(rows[0], chosen):
         return _Table(layout, 1, parse_header_row(rows[0], chosen))
-    of_numbers = make_numbered_columns(chosen)
-    if of_numbers is None:
+    numbered_columns = make_numbered_columns(chosen)
+    if numbered_columns is None:
         what = f"column not found: {', '.join(chosen)}" if chosen else "no header row found"
         document.reject(layout.begin, what, _HINT)
-    return _Table(layout, 0, of_numbers)
+    return _Table(layout, 0, numbered_columns)
 
 
 def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
@@ -184,14 +184,16 @@ def _is_empty(document: Document, row: Sequence[Cell]) -> bool:
 
 
 def _iter_column_cells(
-    rows: Sequence[Sequence[Cell]], head: Columns
+    rows: Sequence[Sequence[Cell]], columns: Columns
 ) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
-    names = make_unique_paths(head.names)
-    titles = [head.row([field.text for field in row]) for row in rows]
-    for title, (_, naming), row in zip(make_unique_paths(title for title, _ in titles), titles, rows, strict=True):
+    names = make_unique_paths(columns.names)
+    titles = [columns.row([field.text for field in row]) for row in rows]
+    for title, (_, title_column), row in zip(
+        make_unique_paths(title for title, _ in titles), titles, rows, strict=True
+    ):
         for column, field in enumerate(row):
-            if column != naming:
-                secret = True if column in head.passwords else False if column in head.others else None
+            if column != title_column:
+                secret = True if column in columns.passwords else False if column in columns.others else None
                 yield title, names[column] if column < len(names) else (column,), field, secret
 
 
@@ -199,8 +201,8 @@ def _iter_pair_cells(
     rows: Sequence[Sequence[Cell]], chosen: Sequence[str]
 ) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
     for title, row in zip(make_unique_paths(row[0].text for row in rows), rows, strict=True):
-        every = parse_pair_row([field.text for field in row])
-        for path, each in zip(make_unique_paths(each.label for each in every), every, strict=True):
+        pairs = parse_pair_row([field.text for field in row])
+        for path, each in zip(make_unique_paths(each.label for each in pairs), pairs, strict=True):
             yield title, path, row[each.begin], each.secret or each.label.casefold() in chosen or None
 
 
@@ -211,22 +213,22 @@ def _split_cell(
     written = document.text[field.begin : field.end]
     is_quoted = written.startswith('"')
     inner = written[1:-1] if is_quoted else written
-    every = parse_labelled_lines(inner) if secret is None and ":" in inner else []
-    if not every:
+    labelled = parse_labelled_lines(inner) if secret is None and ":" in inner else []
+    if not labelled:
         remarks = (_SPACED,) if secret and field.text != field.text.strip(" ") else ()
         yield _Value(path, field, layout.writer(is_quoted=is_quoted), secret, remarks)
         return
-    for name, each in zip(make_unique_paths(each.label for each in every), every, strict=True):
+    for name, each in zip(make_unique_paths(each.label for each in labelled), labelled, strict=True):
         part = inner[each.begin : each.end]
         begin = field.begin + is_quoted + each.begin
-        inside = Cell(layout.read(part) if is_quoted else part, begin, begin + len(part))
-        yield _Value((*path, *name), inside, layout.line_writer(is_quoted=is_quoted), each.secret or None)
+        cell = Cell(layout.read(part) if is_quoted else part, begin, begin + len(part))
+        yield _Value((*path, *name), cell, layout.line_writer(is_quoted=is_quoted), each.secret or None)
 
 
-def _is_encoded(text: str, head: Columns) -> bool:
+def _is_encoded(text: str, columns: Columns) -> bool:
     """Whether this is LastPass's export as a web page shows it: each ``&`` is written ``&amp;``."""
     rest, count = _ENTITY.subn("", text)
-    return count > 0 and {each.lower() for each in head.names} >= _LASTPASS_COLUMNS and _MARKUP.search(rest) is None
+    return count > 0 and {each.lower() for each in columns.names} >= _LASTPASS_COLUMNS and _MARKUP.search(rest) is None
 
 
 def _unescape_html(value: _Value) -> _Value:

@@ -32,8 +32,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     auth = _auth(file)
-    founds = [_decode_found(found, auth) for found in json.read_leaves(document)]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_decode_found(found, auth) for found in json.read_leaves(document)]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -132,7 +132,7 @@ class Document:
 
     @cached_property
     def _line_begins(self) -> list[int]:
-        return [0, *(one.end() for one in _LINE_BREAK.finditer(self.text))]
+        return [0, *(match.end() for match in _LINE_BREAK.finditer(self.text))]
 
     @cached_property
     def _offsets(self) -> list[int] | None:
@@ -175,9 +175,9 @@ class Document:
         for number in (line, line - 1):
             begin = self._line_begins[min(max(number, 1), len(self._line_begins)) - 1]
             written = _LINE_BREAK.split(self.text[begin:], maxsplit=1)[0]
-            copied = next((cause for sign, cause in _COPY_PASTE_ARTIFACTS if sign.match(written)), None)
-            if copied is not None:
-                self.reject_line(max(number, 1), what, copied)
+            paste_hint = next((cause for pattern, cause in _COPY_PASTE_ARTIFACTS if pattern.match(written)), None)
+            if paste_hint is not None:
+                self.reject_line(max(number, 1), what, paste_hint)
         self.reject_line(line, what, hint)
 
     def reject(self, at: int, what: str, hint: str | None = None) -> NoReturn:
@@ -218,9 +218,9 @@ def _detect_wide_encoding(raw: bytes) -> str | None:
     return None
 
 
-def _width(point: int) -> int:
+def _width(code_point: int) -> int:
     """The number of bytes of a code point in UTF-8 (RFC 3629)."""
-    return 1 if point < 0x80 else 2 if point < 0x800 else 3 if point < 0x10000 else 4
+    return 1 if code_point < 0x80 else 2 if code_point < 0x800 else 3 if code_point < 0x10000 else 4
 
 
 def join_key_path(parts: Iterable[str | int]) -> str:
@@ -285,19 +285,21 @@ def quote_json(text: str) -> str:
 
 
 def verify_places(
-    raw: bytes, founds: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
+    raw: bytes, found_values: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
 ) -> list[FoundValue]:
     """Return the values, keeping only the places where a write changes that value and nothing else.
 
     Args:
         reread: reads a file as its tool does, by key; it may raise `CorruptError`.
     """
-    if _can_rewrite(raw, founds, founds, reread):
-        return founds
-    few = len(founds) * len(raw) <= _MAX_RETRY_BYTES
+    if _can_rewrite(raw, found_values, found_values, reread):
+        return found_values
+    can_retry_each = len(found_values) * len(raw) <= _MAX_RETRY_BYTES
     return [
-        found if not found.places or (few and _can_rewrite(raw, founds, [found], reread)) else without_places(found)
-        for found in founds
+        found
+        if not found.places or (can_retry_each and _can_rewrite(raw, found_values, [found], reread))
+        else without_places(found)
+        for found in found_values
     ]
 
 
@@ -307,21 +309,21 @@ def without_places(found: FoundValue) -> FoundValue:
 
 
 def _can_rewrite(
-    raw: bytes, founds: list[FoundValue], tried: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
+    raw: bytes, found_values: list[FoundValue], tried: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
 ) -> bool:
     markers = {found.key: f"fwMarker{number}" for number, found in enumerate(tried) if found.places}
     try:
         changed = rewrite_values(raw, [(found, markers[found.key]) for found in tried if found.places])
-        return dict(reread(changed)) == {found.key: markers.get(found.key, found.value) for found in founds}
+        return dict(reread(changed)) == {found.key: markers.get(found.key, found.value) for found in found_values}
     except (CorruptError, ArgumentValueError):
         return False
 
 
-def group_by_key(every: Iterable[T], key: Callable[[T], str]) -> dict[str, list[T]]:
+def group_by_key(items: Iterable[T], key: Callable[[T], str]) -> dict[str, list[T]]:
     """Occurrences by their key, both in the order of the file."""
     grouped: dict[str, list[T]] = {}
-    for one in every:
-        grouped.setdefault(key(one), []).append(one)
+    for item in items:
+        grouped.setdefault(key(item), []).append(item)
     return grouped
 
 

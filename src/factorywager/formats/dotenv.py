@@ -98,8 +98,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     lines = group_by_key(_lines(document, environment), lambda line: line.variable)
-    founds = [_make_found(document, every) for every in lines.values()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_make_found(document, occurrences) for occurrences in lines.values()]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -115,8 +115,8 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
     from dotenv.variables import Variable, parse_variables
 
     known = dict(environment)
-    own: set[str] = set()
-    replaced = 0
+    defined_here: set[str] = set()
+    expanded_size = 0
     for count, (binding, begin, string) in enumerate(_bindings(document)):
         if binding.key is None:
             continue
@@ -133,10 +133,10 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
         if (binding.value or "").count("${") > _MAX_VARIABLES:
             document.reject(begin, f"too many ${{…}} variables in one value (the limit is {_MAX_VARIABLES})")
         atoms = list(parse_variables(binding.value or ""))
-        asked = [atom for atom in atoms if isinstance(atom, Variable)]
-        if asked:
-            replaced += sum(len(known.get(atom.name) or "") for atom in asked)
-            if replaced > _MAX_EXPANDED:
+        variables = [atom for atom in atoms if isinstance(atom, Variable)]
+        if variables:
+            expanded_size += sum(len(known.get(atom.name) or "") for atom in variables)
+            if expanded_size > _MAX_EXPANDED:
                 document.reject(begin, f"expanding ${{…}} produces more than {_MAX_EXPANDED:,} characters")
         value = "".join(atom.resolve(known) for atom in atoms)
         if _is_in_backticks(document.text, begin, string):
@@ -147,12 +147,12 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             value,
             document.line(begin + len(string) - len(string.lstrip())),
             None if binding.value is None else _span(begin, string),
-            tuple(atom.name for atom in asked if atom.default is None and atom.name not in known),
-            tuple(atom.name for atom in asked if atom.name in own),
-            _origin([atom.name for atom in asked if atom.name not in own], environment),
+            tuple(atom.name for atom in variables if atom.default is None and atom.name not in known),
+            tuple(atom.name for atom in variables if atom.name in defined_here),
+            _origin([atom.name for atom in variables if atom.name not in defined_here], environment),
         )
         known[binding.key] = value
-        own.add(binding.key)
+        defined_here.add(binding.key)
 
 
 def find_commented_references(raw: bytes) -> list[FoundValue]:
@@ -185,7 +185,7 @@ def iter_assignments(document: Document) -> Iterator[str]:
 
 def _reject_line(document: Document, at: int) -> NoReturn:
     hints = {_COLON: _NO_COLON, _COMMAND: _SCRIPT}
-    hint = next((hint for sign, hint in hints.items() if sign.match(document.text, at)), _HINT)
+    hint = next((hint for pattern, hint in hints.items() if pattern.match(document.text, at)), _HINT)
     document.reject_syntax(document.line(at), "expected NAME=VALUE", hint)
 
 
@@ -213,13 +213,13 @@ def _bindings(document: Document) -> Iterator[tuple[Any, int, str]]:
     from dotenv.parser import parse_stream
 
     text = _convert_backticks(document.text)
-    as_they_are = parse_stream(StringIO(text, newline=""))
-    seen = parse_stream(StringIO(_LINE_BREAK.sub("\n", text))) if "\r" in text else None
+    raw_bindings = parse_stream(StringIO(text, newline=""))
+    normalized = parse_stream(StringIO(_LINE_BREAK.sub("\n", text))) if "\r" in text else None
     begin = 0
-    for as_is in as_they_are:
-        binding = as_is if seen is None else next(seen)
-        string = as_is.original.string
-        if binding.error or as_is.error:
+    for raw_binding in raw_bindings:
+        binding = raw_binding if normalized is None else next(normalized)
+        string = raw_binding.original.string
+        if binding.error or raw_binding.error:
             _reject_line(document, begin + len(string) - len(string.lstrip()))
         yield binding, begin, string
         begin += len(string)
@@ -276,8 +276,8 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
 
 def _writer(text: str, end: int) -> Callable[[str], bytes]:
     # without the space, `KEY=# comment` would be a value that begins with #
-    glue = " " if text.startswith("#", end) else ""
-    return lambda value: (_quote_value(value) + glue).encode()
+    separator = " " if text.startswith("#", end) else ""
+    return lambda value: (_quote_value(value) + separator).encode()
 
 
 def _quote_value(value: str) -> str:
@@ -349,27 +349,27 @@ def _describe_whitespace(text: str, begin: int, end: int) -> Iterator[str]:
 
 def _describe_dialects(written: str) -> Iterator[str]:
     """Remarks on parts of this written value that other tools read differently."""
-    mark = written[:1] if written[:1] in ("'", '"') else ""
+    quote_char = written[:1] if written[:1] in ("'", '"') else ""
     if "${" in written:
         yield "Node does not expand ${…}" + (
-            ", and docker compose does not expand it in single quotes" if mark == "'" else ""
+            ", and docker compose does not expand it in single quotes" if quote_char == "'" else ""
         )
-        if mark != "'" and "${" in _COMMON.sub("", written):
+        if quote_char != "'" and "${" in _COMMON.sub("", written):
             yield "docker compose expands forms other than ${NAME} and ${NAME:-default} differently, or rejects them"
-    if "$" in written and mark == "'":
+    if "$" in written and quote_char == "'":
         yield "Bun expands $NAME and ${NAME} even in single quotes"
-    if re.search(r"\$(?!\{)", written) and mark != "'":
+    if re.search(r"\$(?!\{)", written) and quote_char != "'":
         yield "Bun and docker compose also expand $NAME without braces"
-    if not mark and "#" in written:
+    if not quote_char and "#" in written:
         yield "Node and Bun treat the # in this value as the start of a comment"
-    if not mark and written[:1] == "`":
+    if not quote_char and written[:1] == "`":
         yield "Node and Bun treat the backtick as a quote"
-    if _has_disputed_backslash(written, mark):
+    if _has_disputed_backslash(written, quote_char):
         yield "Node, Bun and docker compose handle the backslashes in this value differently"
 
 
-def _has_disputed_backslash(written: str, mark: str) -> bool:
+def _has_disputed_backslash(written: str, quote_char: str) -> bool:
     """Whether the value has a backslash that only some tools treat as an escape."""
-    if mark == '"':
+    if quote_char == '"':
         return "\\" in written.replace("\\n", "")  # all of them read \\n within double quotes as a line break
-    return "\\" in written and (bool(mark) or "$" in written)
+    return "\\" in written and (bool(quote_char) or "$" in written)

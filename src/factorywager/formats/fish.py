@@ -48,8 +48,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     assignments = group_by_key(_find_assignments(document), lambda each: each.variable)
-    founds = [_make_found(document, every) for every in assignments.values()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_make_found(document, occurrences) for occurrences in assignments.values()]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -57,18 +57,18 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {each.variable: each.value for each in _find_assignments(Document(raw, file))}
 
 
-def _make_found(document: Document, every: list[_Assignment]) -> FoundValue:
-    last = every[-1]
-    same = [each for each in every if each.value == last.value]
-    lines = (document.line(each.begin) for each in every)
+def _make_found(document: Document, occurrences: list[_Assignment]) -> FoundValue:
+    last = occurrences[-1]
+    same = [each for each in occurrences if each.value == last.value]
+    lines = (document.line(each.begin) for each in occurrences)
     return FoundValue(
         last.variable,
         last.value,
         document.line(last.begin),
         tuple(document.place(each.begin, each.end, _write_value) for each in same if last.is_literal),
-        describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(every)),
+        describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences)),
         origin=None if last.is_literal else _EXPANDED,
-        others=tuple(each.value for each in every if each.value != last.value),
+        others=tuple(each.value for each in occurrences if each.value != last.value),
     )
 
 

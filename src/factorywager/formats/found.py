@@ -127,7 +127,9 @@ def rewrite_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
     """
     parts: list[bytes] = []
     at = 0
-    places = sorted(((place, text) for found, text in changes for place in found.places), key=lambda one: one[0][:2])
+    places = sorted(
+        ((place, text) for found, text in changes for place in found.places), key=lambda change: change[0][:2]
+    )
     for place, text in places:
         parts += [raw[at : place.begin], place.write(text)]
         at = place.end

@@ -49,8 +49,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     lines = group_by_key(_lines(document), lambda line: line.key)
-    founds = [_make_found(document, every) for every in lines.values()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_make_found(document, occurrences) for occurrences in lines.values()]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -91,20 +91,20 @@ def _lines(document: Document) -> Iterator[_Line]:
             hint = f"remove the trailing whitespace, for example {how}"
             document.reject(line.start(), "trailing whitespace, which git reads as part of the host name", hint)
         try:
-            user, password, place = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))
+            user, password, host = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))
         except UnicodeDecodeError:
             document.reject(line.start(), "invalid UTF-8")
         begin, end = (line.start() + at for at in url.span("password"))
         if user and (password in _FILLERS or may_be_secret(user)):
             first, last = (line.start() + at for at in url.span("user"))
-            account = f"{url['scheme']}://{place} user"
+            account = f"{url['scheme']}://{host} user"
             tokens[account] += 1
             number = "" if tokens[account] == 1 else f" {tokens[account]}"
             yield _Line(account + number, user, first, last)
             if password not in _FILLERS:
-                yield _Line(f"{url['scheme']}://{place}", password, begin, end)
+                yield _Line(f"{url['scheme']}://{host}", password, begin, end)
         else:
-            yield _Line(f"{url['scheme']}://{quote(user)}@{place}", password, begin, end)
+            yield _Line(f"{url['scheme']}://{quote(user)}@{host}", password, begin, end)
 
 
 def _write(text: str) -> bytes:

@@ -23,8 +23,8 @@ def recognizes(file: str) -> bool:
 
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """See `rawconfig.read`."""
-    founds = rawconfig.read(raw, file, environment)
-    return [found._replace(remarks=(*found.remarks, *_remarks(raw, found))) for found in founds]
+    found_values = rawconfig.read(raw, file, environment)
+    return [found._replace(remarks=(*found.remarks, *_remarks(raw, found))) for found in found_values]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

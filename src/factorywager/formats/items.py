@@ -50,13 +50,15 @@ def find_account(fields: Mapping[str, str]) -> str:
     return next(filter(None, map(fields.get, _ACCOUNTS)), "")
 
 
-def title_accounts(founds: list[FoundValue], accounts: Mapping[KeyPath, str], prefix: str = "") -> list[FoundValue]:
+def title_accounts(
+    found_values: list[FoundValue], accounts: Mapping[KeyPath, str], prefix: str = ""
+) -> list[FoundValue]:
     """Tell items of the same name apart by their accounts: ``Gmail.alice.password`` for ``Gmail[0].password``.
 
     Names that differ only in case count as the same, because their entries would.  Keys do not change.
 
     Args:
-        founds: their titles, or else their keys, begin with the prefix and the path of their item.
+        found_values: their titles, or else their keys, begin with the prefix and the path of their item.
         accounts: the user name of each item, by the path that `make_unique_paths` gave it.
     """
     counts = Counter(entry_name(str(item[0])) for item in accounts)
@@ -77,7 +79,7 @@ def title_accounts(founds: list[FoundValue], accounts: Mapping[KeyPath, str], pr
         title = prefix + titles.get(item, "") + short[len(prefix + item) :]
         return found if title == short or may_be_secret(title) else found._replace(title=title, short_title=short)
 
-    return list(map(retitle, founds)) if titles else founds
+    return list(map(retitle, found_values)) if titles else found_values
 
 
 def _is_printable(account: str) -> bool:

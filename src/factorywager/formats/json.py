@@ -51,8 +51,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is not JSON, or nested deeper or larger than any file of credentials.
     """
     document = Document(raw, file)
-    founds = terraform_state.read(document, manifests.read(read_leaves(document)))
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = terraform_state.read(document, manifests.read(read_leaves(document)))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -65,26 +65,28 @@ def read_leaves(document: Document) -> list[FoundValue]:
     root, plain = parse_json(document)
     values = flatten_values(root, document)
     spans = group_by_key(_leaves(plain), lambda leaf: join_key_path(leaf.path))
-    texts = {every[-1].path: values.get(key, "") for key, every in spans.items()}
+    texts = {occurrences[-1].path: values.get(key, "") for key, occurrences in spans.items()}
     fields = find_field_labels(texts, find_true_paths(root))
     items = find_items(texts, fields)
-    founds = []
-    for key, every in spans.items():
+    found_values = []
+    for key, occurrences in spans.items():
         if key not in values:
             continue
-        last = every[-1]
+        last = occurrences[-1]
         places = tuple(
             document.place(leaf.begin, leaf.end, make_assignment_writer(last.name, _write))
-            for leaf in every
+            for leaf in occurrences
             if document.text[leaf.begin : leaf.end] == document.text[last.begin : last.end]
         )
         field = fields.get(last.path, UNKNOWN)
         line, beside = document.line(last.begin), last.name or field.name
-        others = tuple(text for leaf in every[:-1] if (text := _text(document, leaf)) != values[key])
-        remarks = tuple(_remarks(document, every))
+        others = tuple(text for leaf in occurrences[:-1] if (text := _text(document, leaf)) != values[key])
+        remarks = tuple(_remarks(document, occurrences))
         secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
-        founds.append(FoundValue(key, values[key], line, places, remarks, secret, beside, others=others, title=title))
-    return title_accounts(founds, items.accounts)
+        found_values.append(
+            FoundValue(key, values[key], line, places, remarks, secret, beside, others=others, title=title)
+        )
+    return title_accounts(found_values, items.accounts)
 
 
 def _text(document: Document, leaf: _Leaf) -> str:
@@ -94,11 +96,11 @@ def _text(document: Document, leaf: _Leaf) -> str:
     return str(json.loads(written)) if written.startswith('"') else written
 
 
-def _remarks(document: Document, every: list[_Leaf]) -> Iterator[str]:
-    last = every[-1]
-    texts = {document.text[leaf.begin : leaf.end] for leaf in every}
+def _remarks(document: Document, occurrences: list[_Leaf]) -> Iterator[str]:
+    last = occurrences[-1]
+    texts = {document.text[leaf.begin : leaf.end] for leaf in occurrences}
     yield from describe_duplicates(
-        (document.line(leaf.begin) for leaf in every), "the last one is used", alike=len(texts) == 1
+        (document.line(leaf.begin) for leaf in occurrences), "the last one is used", alike=len(texts) == 1
     )
     if document.text[last.begin] != '"':
         yield "the value is a number, but a replacement will be written as a string"
@@ -131,27 +133,27 @@ def _leaves(text: str) -> Iterator[_Leaf]:
     path: list[str | int] = []
     expects_name = False
     for token in _TOKEN.finditer(text):
-        what = token[0]
-        if what == "{":
+        lexeme = token[0]
+        if lexeme == "{":
             path.append("")
             expects_name = True
-        elif what == "[":
+        elif lexeme == "[":
             path.append(0)
             expects_name = False
-        elif what in "]}":
+        elif lexeme in "]}":
             path.pop()
             expects_name = False
-        elif what == ",":
+        elif lexeme == ",":
             last = path[-1]
             if isinstance(last, int):
                 path[-1] = last + 1
             else:
                 expects_name = True
-        elif what == ":":
+        elif lexeme == ":":
             expects_name = False
         elif expects_name:
-            path[-1] = json.loads(what)
-        elif what not in ("true", "false", "null") and not is_long(path):
-            is_candidate = what.startswith('"') and is_element(path)
-            pair = split_assignment(tuple(path), json.loads(what)) if is_candidate else None
+            path[-1] = json.loads(lexeme)
+        elif lexeme not in ("true", "false", "null") and not is_long(path):
+            is_candidate = lexeme.startswith('"') and is_element(path)
+            pair = split_assignment(tuple(path), json.loads(lexeme)) if is_candidate else None
             yield _Leaf(tuple(path), *token.span(), None if pair is None else pair[0])

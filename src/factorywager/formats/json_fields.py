@@ -17,15 +17,15 @@ def list_fields(variable: str, text: str) -> Iterator[tuple[str, str]]:
     Args:
         variable: the name of the whole value, which the items of a list share.
     """
-    waiting: list[tuple[str, Any]] = [(variable, _parse(text))]
-    while waiting:
-        name, item = waiting.pop()
+    pending: list[tuple[str, Any]] = [(variable, _parse(text))]
+    while pending:
+        name, item = pending.pop()
         if isinstance(item, str):
             yield name, item
         elif isinstance(item, list):
-            waiting += [(name, each) for each in item]
+            pending += [(name, each) for each in item]
         elif isinstance(item, dict):
-            waiting += _name_members(name, item)
+            pending += _name_members(name, item)
 
 
 def _parse(text: str) -> Any:

@@ -48,14 +48,14 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
     }
     if not (owners or passwords or any(map(_is_proton_pass, values))):
         return ExportItems({}, frozenset(), {})
-    called: dict[KeyPath, str] = {}
+    item_titles: dict[KeyPath, str] = {}
     sites: dict[KeyPath, str] = {}
     members: dict[KeyPath, dict[KeyPath, str]] = {}  # the labels of each item's values
     for path, text in values.items():
         item = _find_item(path[:-1])
         members.setdefault(item, {})[path] = fold_label(path[-1]) if path else ""
         if path and path[-1] in _TITLES and text and len(text) <= _MAX_TITLE_LENGTH:
-            called.setdefault(item, text)
+            item_titles.setdefault(item, text)
         elif "://" in text and (site := _SITE.match(text)) is not None:
             sites.setdefault(item, site["host"])
     owners |= {path: item for path, item in passwords.items() if item and item in sites}
@@ -74,13 +74,15 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
     }
     owners |= secrets
     ordered = (owners[path] for path in values if path in owners)
-    names = {item: called.get(item) or sites.get(item) or "" for item in ordered}
+    names = {item: item_titles.get(item) or sites.get(item) or "" for item in ordered}
     names = {item: name for item, name in names.items() if name and not may_be_secret(name)}
     numbered = dict(zip(names, make_unique_paths(names.values()), strict=True))
     labels = {path: fields.get(path, UNKNOWN).name or str(path[-1]) for path, item in owners.items() if item in names}
     # `az keyvault secret show` has the name of the secret beside its value, and no other title
     titles = {
-        path: join_key_path(numbered[item] if labels[path] == called.get(item) else (*numbered[item], labels[path]))
+        path: join_key_path(
+            numbered[item] if labels[path] == item_titles.get(item) else (*numbered[item], labels[path])
+        )
         for path, item in owners.items()
         if item in names
     }

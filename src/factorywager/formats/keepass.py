@@ -129,18 +129,18 @@ def _capture_logged_errors() -> Iterator[list[str]]:
 
     class Listener(LoggerAdapter[Any]):
         def error(self, msg: object, *args: object, **options: Any) -> None:
-            here = _errors.get()
-            if here is None:
+            sink = _errors.get()
+            if sink is None:
                 super().error(msg, *args, **options)
             else:
-                here.append(str(msg))
+                sink.append(str(msg))
 
     if not isinstance(common.log, LoggerAdapter):  # once: other threads may be reading too
         common.log = Listener(common.log)
-    heard: list[str] = []
-    token = _errors.set(heard)
+    captured: list[str] = []
+    token = _errors.set(captured)
     try:
-        yield heard
+        yield captured
     finally:
         _errors.reset(token)
 
@@ -158,8 +158,8 @@ def _check_work(database: Any, file: str) -> int:
         passes, memory, rounds = work.get("I", 1), work.get("M", 0), work.get("R", 1)
     else:
         passes, memory, rounds = 1, 0, header.transform_rounds.data
-    filled = passes * max(memory, _MIN_MEMORY)
-    if memory > _MAX_MEMORY or filled > _MAX_TOTAL_MEMORY or rounds > _MAX_ROUNDS:
+    total_memory = passes * max(memory, _MIN_MEMORY)
+    if memory > _MAX_MEMORY or total_memory > _MAX_TOTAL_MEMORY or rounds > _MAX_ROUNDS:
         raise TooLongError(
             f"{file}: the key derivation settings of this KeePass database require too much time or memory"
         )
@@ -168,13 +168,13 @@ def _check_work(database: Any, file: str) -> int:
 
 def _read_database(database: Any) -> Iterator[FoundValue]:
     bin_ = database.recyclebin_group
-    kept, recycled = list[Any](), list[Any]()
+    active, recycled = list[Any](), list[Any]()
     for entry in database.entries:
-        (recycled if bin_ is not None and _is_within(entry, bin_) else kept).append(entry)
+        (recycled if bin_ is not None and _is_within(entry, bin_) else active).append(entry)
     groups = list(database.tree.iterfind("Root//Group"))
     fields = {element: _read_fields(element) for group in groups for element in group.iterfind("Entry")}
     content = _Content(fields, KeePassPlaceholders(list(fields.values())), database.binaries)
-    yield from _read_titled_entries(kept, None, content)
+    yield from _read_titled_entries(active, None, content)
     yield from _read_titled_entries(recycled, _RECYCLED, content)
     for path, group in zip(make_unique_paths(group.findtext("Name") or "" for group in groups), groups, strict=True):
         if notes := group.findtext("Notes"):
@@ -206,14 +206,14 @@ def _read_titled_entries(entries: Sequence[Any], origin: ValueOrigin | None, con
 def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[FoundValue]:
     for path, entry in items.items():
         element = entry._element  # pykeepass's accessors put a field's name into an XPath, where quotes break it
-        own = content.entries[element]
+        entry_fields = content.entries[element]
         protected = {each.findtext("Key") for each in element.iterfind("String/Value[@Protected='True']/..")}
-        for label, value in own.fields.items():
+        for label, value in entry_fields.fields.items():
             if value and label != "Title":
                 is_secret = _is_secret(label) or (label in protected and label not in _STANDARD)
                 secret = False if label in SETTINGS else is_secret or None
                 found = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
-                yield found if origin else _resolve(found, label, own, content.placeholders)
+                yield found if origin else _resolve(found, label, entry_fields, content.placeholders)
         attached = element.findall("Binary")
         for file, each in zip(
             make_unique_paths(each.findtext("Key") or "" for each in attached), attached, strict=True
@@ -221,9 +221,9 @@ def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, cont
             number = each.xpath("string(Value/@Ref)")
             data = content.binaries[int(number)] if number.isdecimal() and int(number) < len(content.binaries) else None
             yield read_attachment(join_key_path((*path, "attachments", *file)), data, origin)
-        known = set(own.fields.values())
-        for at, earlier in enumerate(element.iterfind("History/Entry")):
-            for label, value in _read_fields(earlier).fields.items():
+        known = set(entry_fields.fields.values())
+        for at, previous in enumerate(element.iterfind("History/Entry")):
+            for label, value in _read_fields(previous).fields.items():
                 if value and label != "Title" and value not in known:
                     known.add(value)
                     secret = _is_secret(label) or None

@@ -99,8 +99,8 @@ class KeePassPlaceholders:
                 raise UnresolvedError("refers to a KeePass field that does not exist")
             return self.resolve_field(entry, found["label"], depth)
         if found["ref"] == "REF":
-            where, text = found["where"].upper(), self._resolve_text(entry, found["text"], depth)
-            other = self._first.get((where, text.lower().replace("-", "") if where == "I" else text))
+            search_field, text = found["where"].upper(), self._resolve_text(entry, found["text"], depth)
+            other = self._first.get((search_field, text.lower().replace("-", "") if search_field == "I" else text))
             if other is None:
                 raise UnresolvedError("refers to a KeePass entry that does not exist")
             wanted = found["wanted"].upper()

@@ -30,10 +30,10 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: as `yaml.read`.
     """
     document = Document(raw, file)
-    founds = [
+    found_values = [
         _adapt_embedded_data(found) for found in manifests.read(yaml.make_found_values(document, _leaves(document)))
     ]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -73,16 +73,16 @@ def _decode_reference(key: str, value: str) -> str:
 
 
 def _leaves(document: Document) -> list[yaml.YamlLeaf]:
-    every = yaml.read_leaves(document)
-    names = {leaf.path[:2]: leaf.value for leaf in every if _is_name(leaf)}
-    often = Counter((path[0], value) for path, value in names.items())
+    leaves = yaml.read_leaves(document)
+    names = {leaf.path[:2]: leaf.value for leaf in leaves if _is_name(leaf)}
+    name_counts = Counter((path[0], value) for path, value in names.items())
     return [
         leaf._replace(path=(leaf.path[0], names[leaf.path[:2]], *leaf.path[2:]))
-        if leaf.path[:2] in names and often[leaf.path[0], names[leaf.path[:2]]] == 1
+        if leaf.path[:2] in names and name_counts[leaf.path[0], names[leaf.path[:2]]] == 1
         else leaf
-        for leaf in every
+        for leaf in leaves
         # a name that is part of the other keys is not a value
-        if not (_is_name(leaf) and often[leaf.path[0], leaf.value] == 1)
+        if not (_is_name(leaf) and name_counts[leaf.path[0], leaf.value] == 1)
     ]
 
 

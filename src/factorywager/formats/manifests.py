@@ -54,15 +54,15 @@ def make_base64_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     return lambda text: write(base64.b64encode(text.encode()).decode())
 
 
-def read(founds: list[FoundValue]) -> list[FoundValue]:
+def read(found_values: list[FoundValue]) -> list[FoundValue]:
     """Decode the values that belong to manifests as Kubernetes does, and return all values."""
-    values = {found.key: found.value for found in founds}
-    founds = [
-        _with_decoded_data(one, _decode_any_base64(one.value)) if _is_encoded(one.key, values) else one
-        for one in founds
+    values = {found.key: found.value for found in found_values}
+    found_values = [
+        _with_decoded_data(item, _decode_any_base64(item.value)) if _is_encoded(item.key, values) else item
+        for item in found_values
     ]
     objects = _objects(values)
-    return [_read(found, *_split(found.key, objects), values) for found in founds] if objects else founds
+    return [_read(found, *_split(found.key, objects), values) for found in found_values] if objects else found_values
 
 
 def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
@@ -76,23 +76,27 @@ def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
 
 def _objects(values: Mapping[str, str]) -> dict[str, str]:
     """Map each object's key prefix to its kind."""
-    ends = [key.removesuffix("apiVersion") for key in values if key.endswith("apiVersion")]
-    return {begin: values[f"{begin}kind"] for begin in ends if f"{begin}kind" in values and _OBJECT.fullmatch(begin)}
+    prefixes = [key.removesuffix("apiVersion") for key in values if key.endswith("apiVersion")]
+    return {
+        prefix: values[f"{prefix}kind"]
+        for prefix in prefixes
+        if f"{prefix}kind" in values and _OBJECT.fullmatch(prefix)
+    }
 
 
 def _split(key: str, objects: Mapping[str, str]) -> tuple[str, str, str]:
     """Split a key into its object's key prefix, that object's kind, and the rest of the key."""
     found = _OBJECT.match(key)
-    begins = (found[0], found[1] or "", "") if found else ("",)
-    begin = next((begin for begin in begins if begin in objects), "")
-    return begin, objects.get(begin, ""), key[len(begin) :]
+    prefixes = (found[0], found[1] or "", "") if found else ("",)
+    prefix = next((prefix for prefix in prefixes if prefix in objects), "")
+    return prefix, objects.get(prefix, ""), key[len(prefix) :]
 
 
 def _is_encoded(key: str, values: Mapping[str, str]) -> bool:
     """Whether this is a member that a cloud has in base64."""
-    for member, beside, form in _CLOUD_BASE64_MEMBERS:
-        begin = key.removesuffix(member)
-        if begin != key and begin[-1:] in ("", ".") and form.fullmatch(values.get(f"{begin}{beside}", "")):
+    for member, sibling, pattern in _CLOUD_BASE64_MEMBERS:
+        prefix = key.removesuffix(member)
+        if prefix != key and prefix[-1:] in ("", ".") and pattern.fullmatch(values.get(f"{prefix}{sibling}", "")):
             return True
     return False
 
@@ -101,14 +105,14 @@ def _decode_any_base64(value: str) -> str | None:
     return decode_base64_text(value.translate(_FROM_URLS))
 
 
-def _value(value: str, begin: str, kind: str, rest: str) -> str:
+def _value(value: str, prefix: str, kind: str, rest: str) -> str:
     if kind != "Secret" or not rest.startswith("data."):
         return value
     text = decode_base64_text(value)
     return value if text is None else text
 
 
-def _read(found: FoundValue, begin: str, kind: str, rest: str, values: Mapping[str, str]) -> FoundValue:
+def _read(found: FoundValue, prefix: str, kind: str, rest: str, values: Mapping[str, str]) -> FoundValue:
     if kind and rest in ("apiVersion", "kind"):
         return found._replace(origin=_OBJECT_KIND)
     if kind == "SealedSecret" and rest.startswith("spec.encryptedData."):
@@ -117,7 +121,7 @@ def _read(found: FoundValue, begin: str, kind: str, rest: str, values: Mapping[s
         return found._replace(secret=False)
     if kind != "Secret" or not rest.startswith(("data.", "stringData.")):
         return found
-    if values.get(f"{begin}type") in _JSON_TYPES:
+    if values.get(f"{prefix}type") in _JSON_TYPES:
         found = found._replace(origin=_JSON_ONLY)
     return (
         _with_decoded_data(found, decode_base64_text(found.value))

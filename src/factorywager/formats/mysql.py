@@ -45,10 +45,11 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the clients refuse a line, or read it as two.
     """
     document = Document(raw, file)
-    founds = [
-        _make_found(raw, options) for options in group_by_key(_options(document, raw), lambda one: one.key).values()
+    found_values = [
+        _make_found(raw, options)
+        for options in group_by_key(_options(document, raw), lambda option: option.key).values()
     ]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -104,18 +105,18 @@ def _options(document: Document, raw: bytes) -> Iterator[_Option]:
 
 def _option(document: Document, number: int, group: str, line: str, begin: int) -> Iterator[_Option]:
     """The option of a line, if it has a value."""
-    commented = _BEFORE_COMMENT.match(line)
-    assert commented is not None  # it can be empty
-    option, equals, value = commented[0].partition("=")
+    uncommented = _BEFORE_COMMENT.match(line)
+    assert uncommented is not None  # it can be empty
+    option, equals, value = uncommented[0].partition("=")
     option = option.strip(_SPACE)
     if not equals:
         if any(space in option for space in _SPACE):
             document.reject_line(number, "missing = between the option and its value")
         return
-    at = begin + commented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
+    at = begin + uncommented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
     value = value.strip(_SPACE)
-    read_ = value[1:-1] if len(value) > 1 and value[0] in "'\"" and value[0] == value[-1] else value
-    text = _ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[0]), read_)
+    unquoted = value[1:-1] if len(value) > 1 and value[0] in "'\"" and value[0] == value[-1] else value
+    text = _ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[0]), unquoted)
     key = join_key_path((group, _text(document, number, option)))
     yield _Option(key, _text(document, number, text), at, at + len(value))
 

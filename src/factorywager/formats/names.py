@@ -38,17 +38,17 @@ def may_be_secret(text: str) -> bool:
     return bool(_extract_secret_parts(text)[1])
 
 
-def redact_keys(founds: list[FoundValue]) -> list[FoundValue]:
+def redact_keys(found_values: list[FoundValue]) -> list[FoundValue]:
     """The same values under keys that can be shown.
 
     .. versionadded:: 1.4
     """
-    keys = make_display_keys([found.key for found in founds])
+    keys = make_display_keys([found.key for found in found_values])
     return [
         found._replace(key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, HIDDEN))
         if keys[found.key] != found.key
         else found
-        for found in founds
+        for found in found_values
     ]
 
 
@@ -59,12 +59,14 @@ def make_display_keys(keys: Iterable[str]) -> dict[str, str]:
 
     .. versionadded:: 1.4
     """
-    every = {key: _extract_secret_parts(key) for key in keys}
-    secrets = {text for _, hidden in every.values() for text in hidden}
-    taken = {word for key in every for word in re.findall(r"hidden-[0-9]+", key)} if secrets else set()
+    parts_by_key = {key: _extract_secret_parts(key) for key in keys}
+    secrets = {text for _, hidden in parts_by_key.values() for text in hidden}
+    taken = {word for key in parts_by_key for word in re.findall(r"hidden-[0-9]+", key)} if secrets else set()
     free = (name for name in map("hidden-{}".format, range(1, len(secrets) + len(taken) + 1)) if name not in taken)
     names = dict(zip(sorted(secrets), free, strict=False))
-    return {key: _fill_gaps(cut, [names[text] for text in hidden]) for key, (cut, hidden) in every.items()}
+    return {
+        key: _fill_gaps(template, [names[text] for text in hidden]) for key, (template, hidden) in parts_by_key.items()
+    }
 
 
 def make_display_key(key: str) -> str:
@@ -80,9 +82,9 @@ def describe_variables(names: Iterable[str]) -> str:
 
     .. versionadded:: 1.4
     """
-    every = list(dict.fromkeys(names))
-    shown = [f"${{{name}}}" for name in every if _VARIABLE.fullmatch(name) and not may_be_secret(name)]
-    others = len(every) - len(shown)
+    unique = list(dict.fromkeys(names))
+    shown = [f"${{{name}}}" for name in unique if _VARIABLE.fullmatch(name) and not may_be_secret(name)]
+    others = len(unique) - len(shown)
     return ", ".join([*shown, *([f"{others} ${{…}}"] if others else [])])
 
 
@@ -103,17 +105,17 @@ def _extract_secret_parts(key: str) -> tuple[str, list[str]]:
         return f"{mark}{replaced}{mark}"
 
     key = key.replace("\0", "\ufffd")
-    cut = _ACCOUNT.sub(lambda found: gap(found[0]), key)
-    for token in find_candidate_kinds(cut):
+    template = _ACCOUNT.sub(lambda found: gap(found[0]), key)
+    for token in find_candidate_kinds(template):
         if token.name == "private key":
             return "\x000\x00", [key]
         if token.marks != ("://",):  # its account is a gap already
-            cut = compile_token_pattern(token).sub(lambda found: gap(found[0]), cut)
-    return _PART.sub(part, cut), hidden
+            template = compile_token_pattern(token).sub(lambda found: gap(found[0]), template)
+    return _PART.sub(part, template), hidden
 
 
-def _fill_gaps(cut: str, names: list[str]) -> str:
-    return _GAP.sub(lambda gap: names[int(gap[1])], cut)
+def _fill_gaps(template: str, names: list[str]) -> str:
+    return _GAP.sub(lambda gap: names[int(gap[1])], template)
 
 
 def _is_password(text: str) -> bool:

@@ -38,14 +38,14 @@ def flatten_values(root: Any, document: Document) -> dict[str, str]:
         CorruptError: they are nested deeper, more, or named longer than in any file of credentials.
     """
     values: dict[str, str] = {}
-    open_: list[tuple[KeyPath, Any]] = [((), root)]
-    while open_:
-        path, node = open_.pop()
+    stack: list[tuple[KeyPath, Any]] = [((), root)]
+    while stack:
+        path, node = stack.pop()
         if isinstance(node, (dict, list)):
             if len(path) >= MAX_DEPTH:
                 raise CorruptError(f"{document.file}: values are nested too deeply")
             children: list[tuple[Any, Any]] = list(node.items() if isinstance(node, dict) else enumerate(node))
-            open_ += [((*path, name), child) for name, child in reversed(children)]
+            stack += [((*path, name), child) for name, child in reversed(children)]
         elif isinstance(node, (str, int, float)) and not isinstance(node, bool):
             text = str(node)
             check_value_limits(path, len(values), document)
@@ -90,24 +90,24 @@ class NestedField(NamedTuple):
 UNKNOWN: Final = NestedField(None, None)
 
 
-def find_field_labels(values: Mapping[KeyPath, str], switches: Iterable[KeyPath] = ()) -> dict[KeyPath, NestedField]:
+def find_field_labels(values: Mapping[KeyPath, str], true_paths: Iterable[KeyPath] = ()) -> dict[KeyPath, NestedField]:
     """The values whose names or marks stand beside them: ``{name: NAME, value: VALUE}``, and ``[--NAME, VALUE]``.
 
     The former is how Kubernetes and Amazon ECS have environments, and password managers their fields; the latter is a
     command.
 
     Args:
-        switches: the paths of ``true``, which is no value.
+        true_paths: the paths of ``true``, which is no value.
     """
-    beside: dict[KeyPath, dict[str | int, str]] = {}
-    for path, text in chain(values.items(), zip(switches, repeat("true"))):
+    siblings: dict[KeyPath, dict[str | int, str]] = {}
+    for path, text in chain(values.items(), zip(true_paths, repeat("true"))):
         if path and len(text) <= _MAX_NAME_LENGTH:
-            beside.setdefault(path[:-1], {})[path[-1]] = text
+            siblings.setdefault(path[:-1], {})[path[-1]] = text
     fields: dict[KeyPath, NestedField] = {}
     for path, text in values.items():
         member = path[-1] if path else None
         if isinstance(member, str) and member.lower() in _CONTENTS:
-            fields[path] = _field(path, beside)
+            fields[path] = _field(path, siblings)
         elif isinstance(member, int) and not text.startswith("-"):
             option = _OPTION.fullmatch(values.get((*path[:-1], member - 1), ""))
             if option is not None:
@@ -115,12 +115,12 @@ def find_field_labels(values: Mapping[KeyPath, str], switches: Iterable[KeyPath]
     return fields
 
 
-def _field(path: KeyPath, beside: Mapping[KeyPath, Mapping[str | int, str]]) -> NestedField:
+def _field(path: KeyPath, siblings: Mapping[KeyPath, Mapping[str | int, str]]) -> NestedField:
     """The field beside the value at this path, or beside a member that holds only the value."""
     holder = path[:-1]
     if holder and isinstance(holder[-1], str) and holder[-1].lower() in _CONTENTS:
         holder = holder[:-1]
-    texts = {member: text for member, text in beside.get(holder, {}).items() if (*holder, member) != path}
+    texts = {member: text for member, text in siblings.get(holder, {}).items() if (*holder, member) != path}
     is_secret = any(_marks_secret(str(member), text) for member, text in texts.items())
     if not is_secret and str(path[-1]).lower() not in _VALUES:
         return UNKNOWN
@@ -128,8 +128,8 @@ def _field(path: KeyPath, beside: Mapping[KeyPath, Mapping[str | int, str]]) -> 
         (texts[member] for member in (*_NAMES, *(_LABEL_MEMBERS if is_secret else ())) if texts.get(member)), None
     )
     if name is None:
-        telling = (texts[member] for member in _LABEL_MEMBERS if says_secret(texts.get(member, ""), "") is not None)
-        name = next(telling, None) or next(filter(is_password, texts.values()), None)
+        labels = (texts[member] for member in _LABEL_MEMBERS if says_secret(texts.get(member, ""), "") is not None)
+        name = next(labels, None) or next(filter(is_password, texts.values()), None)
         is_secret = is_secret or (name is not None and is_password(name) and not says_secret(name, ""))
     return NestedField(name, is_secret or None)
 
@@ -151,12 +151,12 @@ def is_one(text: str) -> bool:
 def find_true_paths(root: Any) -> list[KeyPath]:
     """The paths of ``True`` in nested lists and dictionaries."""
     found: list[KeyPath] = []
-    open_: list[tuple[KeyPath, Any]] = [((), root)]
-    while open_:
-        path, node = open_.pop()
+    stack: list[tuple[KeyPath, Any]] = [((), root)]
+    while stack:
+        path, node = stack.pop()
         if isinstance(node, (dict, list)):
             children: Iterable[tuple[Any, Any]] = node.items() if isinstance(node, dict) else enumerate(node)
-            open_ += [((*path, name), child) for name, child in children]
+            stack += [((*path, name), child) for name, child in children]
         elif node is True:
             found.append(path)
     return found
@@ -182,10 +182,10 @@ def get_str(node: Any, member: str) -> str:
 
 def make_unique_paths(names: Iterable[str]) -> list[KeyPath]:
     """A path for each of several things: its name, plus a number if it shares the name, or the number alone."""
-    every = list(names)
-    often, seen = Counter(every), Counter[str]()
+    all_names = list(names)
+    counts, seen = Counter(all_names), Counter[str]()
     paths: list[KeyPath] = []
-    for at, one in enumerate(every):
-        seen[one] += 1
-        paths.append((at,) if not one else (one,) if often[one] == 1 else (one, seen[one] - 1))
+    for at, name in enumerate(all_names):
+        seen[name] += 1
+        paths.append((at,) if not name else (name,) if counts[name] == 1 else (name, seen[name] - 1))
     return paths

@@ -64,8 +64,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: a word is not a keyword of netrc files.
     """
     document = Document(raw, file)
-    founds = [_make_found(document, key, tokens) for key, tokens in _fields(document).items()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_make_found(document, key, tokens) for key, tokens in _fields(document).items()]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -79,9 +79,9 @@ def _make_found(document: Document, key: str, tokens: list[_Token]) -> FoundValu
     lines = (document.line(token.begin) for token in tokens)
     remarks = describe_duplicates(lines, "Python uses the last one and curl the first", alike=len(same) == len(tokens))
     places = tuple(document.place(token.begin, token.end, _write) for token in same)
-    everything = (*remarks, *_describe_dialects(document, last))
+    all_remarks = (*remarks, *_describe_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
-    return FoundValue(key, last.text, document.line(last.begin), places, everything, secret=is_password, others=others)
+    return FoundValue(key, last.text, document.line(last.begin), places, all_remarks, secret=is_password, others=others)
 
 
 def _describe_dialects(document: Document, token: _Token) -> Iterator[str]:

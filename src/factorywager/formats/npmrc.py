@@ -60,8 +60,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     lines = group_by_key(_lines(document, environment), lambda line: join_key_path(line.path))
-    founds = [_make_found(document, key, every, environment) for key, every in lines.items()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [_make_found(document, key, occurrences, environment) for key, occurrences in lines.items()]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -88,14 +88,18 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
     value = _expand_variables(last.raw, environment)
     alike = all(line.raw == last.raw for line in lines)
     remarks = [*describe_duplicates((document.line(line.begin) for line in lines), "the last one is used", alike=alike)]
-    asked = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
-    for known, names in (
-        ("from the environment", [name for name in asked if name in environment]),
-        ("but that is not set in the environment", [name for name in asked if name not in environment]),
+    variables = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
+    for status, names in (
+        ("from the environment", [name for name in variables if name in environment]),
+        ("but that is not set in the environment", [name for name in variables if name not in environment]),
     ):
         if names:
-            remarks.append(f"the value contains {describe_variables(names)} {known}")
-    origin = ValueOrigin(f"built from {describe_variables(asked)} in the environment", outside=True) if asked else None
+            remarks.append(f"the value contains {describe_variables(names)} {status}")
+    origin = (
+        ValueOrigin(f"built from {describe_variables(variables)} in the environment", outside=True)
+        if variables
+        else None
+    )
     places = tuple(
         document.place(line.begin, line.end, _writer(line.tail, environment)) for line in lines if line.raw == last.raw
     )

@@ -60,24 +60,26 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         for vault in get_list(account, "vaults"):
             for item in get_list(vault, "items"):
                 items.setdefault(get_str(item, "state") or _ACTIVE, []).append(item)
-    founds: list[FoundValue] = []
+    found_values: list[FoundValue] = []
     keys: set[str] = set()
     files = _read_files(raw, file)
 
     def claim_key(path: KeyPath) -> str:
-        check_value_limits(path, len(founds), document)
+        check_value_limits(path, len(found_values), document)
         key = join_key_path(path)
         while key in keys:  # two fields with one name
             key += "'"
         keys.add(key)
         return key
 
-    for state, every in items.items():
-        within = () if state == _ACTIVE else (state,)
+    for state, state_items in items.items():
+        prefix = () if state == _ACTIVE else (state,)
         origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", outside=True)
-        start, accounts = len(founds), dict[KeyPath, str]()
+        start, accounts = len(found_values), dict[KeyPath, str]()
         for title, item in zip(
-            make_unique_paths(get_str(get_dict(item, "overview"), "title") for item in every), every, strict=True
+            make_unique_paths(get_str(get_dict(item, "overview"), "title") for item in state_items),
+            state_items,
+            strict=True,
         ):
             details = get_dict(item, "details")
             seeds = {get_str(value, "totp") for value in _list_values(details)}
@@ -86,20 +88,22 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
                 {fold_label(path[-1]): value for path, value, secret in fields if not secret}
             )
             for path, value, secret in fields:
-                key = claim_key((*within, *title, *path))
+                key = claim_key((*prefix, *title, *path))
                 if has_surrogate(value):
                     raise CorruptError(f"{file}: {make_display_key(key)} is not valid Unicode (unpaired surrogate)")
                 found = FoundValue(key, value, secret=secret or None, origin=_OLD if path[0] == _FORMER else origin)
-                founds.append(mark_seed(found) if value in seeds else found)
+                found_values.append(mark_seed(found) if value in seeds else found)
             attached = [
                 get_dict(details, "documentAttributes"),
-                *(get_dict(one, "file") for one in _list_values(details)),
+                *(get_dict(field_value, "file") for field_value in _list_values(details)),
             ]
             for each in filter(None, attached):
-                key = claim_key((*within, *title, "attachments", get_str(each, "fileName") or "file"))
-                founds.append(read_attachment(key, files.get(get_str(each, "documentId")), origin))
-        founds[start:] = title_accounts(founds[start:], accounts, f"{join_key_path(within)}." if within else "")
-    return founds
+                key = claim_key((*prefix, *title, "attachments", get_str(each, "fileName") or "file"))
+                found_values.append(read_attachment(key, files.get(get_str(each, "documentId")), origin))
+        found_values[start:] = title_accounts(
+            found_values[start:], accounts, f"{join_key_path(prefix)}." if prefix else ""
+        )
+    return found_values
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -164,16 +168,16 @@ def _list_values(details: dict[str, Any]) -> list[dict[str, Any]]:
 
 def _fields(details: dict[str, Any]) -> Iterator[tuple[KeyPath, str, bool]]:
     for field in get_list(details, "loginFields"):
-        called = get_str(field, "designation") or get_str(field, "name") or get_str(field, "id") or "field"
-        is_secret = called == "password" or get_str(field, "fieldType") == "P"
-        yield from _value((called,), get_str(field, "value"), secret=is_secret)
+        label = get_str(field, "designation") or get_str(field, "name") or get_str(field, "id") or "field"
+        is_secret = label == "password" or get_str(field, "fieldType") == "P"
+        yield from _value((label,), get_str(field, "value"), secret=is_secret)
     yield from _value(("password",), get_str(details, "password"), secret=True)
     yield from _value(("notes",), get_str(details, "notesPlain"), secret=True)
     for section in get_list(details, "sections"):
         heading = get_str(section, "title")
         for field in get_list(section, "fields"):
-            called = get_str(field, "title") or get_str(field, "id") or "field"
-            path = (heading, called) if heading else (called,)
+            label = get_str(field, "title") or get_str(field, "id") or "field"
+            path = (heading, label) if heading else (label,)
             for kind, value in get_dict(field, "value").items():
                 # {"concealed": "…"}, {"string": "…"}; an SSH key and an address are dictionaries in turn
                 if isinstance(value, str):
@@ -182,8 +186,8 @@ def _fields(details: dict[str, Any]) -> Iterator[tuple[KeyPath, str, bool]]:
                     for part in value:
                         yield from _value((*path, str(kind), part), get_str(value, part), secret=part == "privateKey")
 
-    for at, former in enumerate(get_list(details, "passwordHistory")):
-        yield from _value((_FORMER, at), get_str(former, "value"), secret=True)
+    for at, previous in enumerate(get_list(details, "passwordHistory")):
+        yield from _value((_FORMER, at), get_str(previous, "value"), secret=True)
 
 
 def _value(path: KeyPath, value: str, *, secret: bool = False) -> Iterator[tuple[KeyPath, str, bool]]:

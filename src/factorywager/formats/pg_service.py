@@ -42,26 +42,27 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: libpq would refuse a line, or ignore it.
     """
     document = Document(raw, file)
-    founds = [
-        _make_found(document, settings) for settings in group_by_key(_settings(document), lambda one: one.key).values()
+    found_values = [
+        _make_found(document, settings)
+        for settings in group_by_key(_settings(document), lambda entry: entry.key).values()
     ]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    settings = group_by_key(_settings(Document(raw, file)), lambda one: one.key)
-    return {key: every[0].value for key, every in settings.items()}
+    settings = group_by_key(_settings(Document(raw, file)), lambda entry: entry.key)
+    return {key: occurrences[0].value for key, occurrences in settings.items()}
 
 
 def _make_found(document: Document, settings: list[_Setting]) -> FoundValue:
     first = settings[0]
-    same = [one for one in settings if one.value == first.value]
-    places = tuple(document.place(one.begin, one.begin + len(one.value), _write) for one in same)
-    numbers = (document.line(one.begin) for one in settings)
+    same = [entry for entry in settings if entry.value == first.value]
+    places = tuple(document.place(entry.begin, entry.begin + len(entry.value), _write) for entry in same)
+    numbers = (document.line(entry.begin) for entry in settings)
     remarks = describe_duplicates(numbers, "the first one is used", alike=len(same) == len(settings))
-    is_secret = first.key.endswith(tuple(f".{one}" for one in _SECRETS)) or None
-    others = tuple(one.value for one in settings if one.value != first.value)
+    is_secret = first.key.endswith(tuple(f".{entry}" for entry in _SECRETS)) or None
+    others = tuple(entry.value for entry in settings if entry.value != first.value)
     return FoundValue(
         first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, others=others
     )

@@ -37,16 +37,16 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: a line does not have five fields; libpq ignores it, or reads only a part of its password.
     """
     document = Document(raw, file)
-    founds = [
+    found_values = [
         _make_found(document, lines) for lines in group_by_key(_lines(document), lambda line: line.account).values()
     ]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
     lines = group_by_key(_lines(Document(raw, file)), lambda line: line.account)
-    return {account: every[0].password for account, every in lines.items()}
+    return {account: occurrences[0].password for account, occurrences in lines.items()}
 
 
 def _make_found(document: Document, lines: list[_Line]) -> FoundValue:

@@ -34,14 +34,14 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     values = _values(document)
-    founds = []
+    found_values = []
     for option in _options(document.text):
         key = join_key_path((option.section, option.name))
         if key in values:
             place = document.place(option.begin, option.end, _writer(option.indent))
             found = FoundValue(key, values[key], document.line(option.begin), (place,))
-            founds.append(without_places(found) if option.commented else found)
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+            found_values.append(without_places(found) if option.commented else found)
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

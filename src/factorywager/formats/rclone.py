@@ -43,9 +43,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is encrypted as a whole, or `configparser` cannot read it.
     """
     _check(raw, file)
-    founds = rawconfig.read(raw, file, environment)
-    values = {found.key: found.value for found in founds}
-    return [_reveal_found(found) if _is_obscured(found.key, values) else found for found in founds]
+    found_values = rawconfig.read(raw, file, environment)
+    values = {found.key: found.value for found in found_values}
+    return [_reveal_found(found) if _is_obscured(found.key, values) else found for found in found_values]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -85,14 +85,14 @@ def _reveal(written: str) -> str:
 def _make_obscuring_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
     """Return a writer that obscures text as rclone does, but with an IV derived from the text."""
 
-    def written(text: str) -> bytes:
-        begin = hashlib.sha256(text.encode()).digest()[:_BLOCK]
-        return write(urlsafe_b64encode(begin + _crypt(begin, text.encode())).decode().rstrip("="))
+    def write_obscured(text: str) -> bytes:
+        iv = hashlib.sha256(text.encode()).digest()[:_BLOCK]
+        return write(urlsafe_b64encode(iv + _crypt(iv, text.encode())).decode().rstrip("="))
 
-    return written
+    return write_obscured
 
 
-def _crypt(begin: bytes, data: bytes) -> bytes:
+def _crypt(iv: bytes, data: bytes) -> bytes:
     from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-    return Cipher(algorithms.AES256(_KEY), modes.CTR(begin)).encryptor().update(data)
+    return Cipher(algorithms.AES256(_KEY), modes.CTR(iv)).encryptor().update(data)

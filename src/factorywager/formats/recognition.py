@@ -74,20 +74,20 @@ def detect_format(raw: bytes, file: str) -> Format:
         ArgumentValueError: neither its path nor its content shows it; the hint asks for its name.
         CorruptError: it is not text, and not a database or archive of a password manager.
     """
-    form = registry.recognize(file)
-    if form is not None:
-        if form.name == csv.name and raw.strip() and _has_assignments(raw, file):
+    file_format = registry.recognize(file)
+    if file_format is not None:
+        if file_format.name == csv.name and raw.strip() and _has_assignments(raw, file):
             return registry.by_name("dotenv")  # AWS calls the keys of an account rootkey.csv
-        return _detect_tool_format(raw, file) or form if form.name in ("json", "yaml") else form
-    if (signed := _match_signature(raw)) is not None:
-        return registry.by_name(signed)
+        return _detect_tool_format(raw, file) or file_format if file_format.name in ("json", "yaml") else file_format
+    if (by_signature := _match_signature(raw)) is not None:
+        return registry.by_name(by_signature)
     if not raw.strip():
         return registry.by_name("dotenv")  # an empty file has no values in any format
     document = Document(raw, file)
-    if (whole := next((what for sign, what in _WHOLE.items() if sign.match(document.text)), None)) is not None:
+    if (whole := next((what for pattern, what in _WHOLE.items() if pattern.match(document.text)), None)) is not None:
         raise ArgumentValueError(f"{file}: expected named values, found {whole}", hint=_WHOLE_HINT)
-    if (unread := _UNSUPPORTED_EXTENSIONS.get(file.lower().rpartition(".")[2])) is not None:
-        raise ArgumentValueError(f"{file}: {unread}", hint=_INSTEAD)
+    if (unsupported := _UNSUPPORTED_EXTENSIONS.get(file.lower().rpartition(".")[2])) is not None:
+        raise ArgumentValueError(f"{file}: {unsupported}", hint=_INSTEAD)
     if _ONE_VALUE.fullmatch(_COMMENTS.sub("", document.text).strip()):
         raise ArgumentValueError(f"{file}: expected named values, found a single value", hint=_WHOLE_HINT)
     names = _guess_formats(document)
@@ -95,11 +95,11 @@ def detect_format(raw: bytes, file: str) -> Format:
         return registry.by_name(names[0])
     if not names:
         raise ArgumentValueError(f"{file}: cannot detect the file format", hint=_HINT)
-    read = [dict(_values(name, raw, file)) for name in names]
+    readings = [dict(_values(name, raw, file)) for name in names]
     which = " and ".join(names)
     raise ArgumentValueError(
         f"{file}: ambiguous format: the file is valid as {which}"
-        + ("" if all(one == read[0] for one in read) else ", with different values"),
+        + ("" if all(reading == readings[0] for reading in readings) else ", with different values"),
         hint=f"specify the format (format={' or '.join(names)})",
     )
 
@@ -143,9 +143,9 @@ def _guess_formats(document: Document) -> list[str]:
         return []
     if text.lstrip()[:1] in "{[" and (name := _detect_json_format(document)) is not None:
         return [name]
-    begins = "shell" if _SHELL.match(text) else "netrc" if _NETRC.match(lines[0]) else None
-    if begins is not None or authenticator.is_url_list(lines):
-        return [begins or authenticator.name]
+    by_first_line = "shell" if _SHELL.match(text) else "netrc" if _NETRC.match(lines[0]) else None
+    if by_first_line is not None or authenticator.is_url_list(lines):
+        return [by_first_line or authenticator.name]
     for name, pattern in _LINES.items():
         if all(map(pattern.fullmatch, lines)):
             return [name]
@@ -171,8 +171,10 @@ def _guess_line_formats(document: Document, lines: list[str]) -> Iterator[str]:
         if exports and _is_for_a_shell(raw, file):
             yield "shell"
         spaced = any(assignment["space"] for assignment in map(_ASSIGNMENT.match, lines) if assignment)
-        small = any(not assignment["name"].isupper() for assignment in map(_ASSIGNMENT.match, lines) if assignment)
-        if (spaced or small) and _values("toml", raw, file):
+        has_lowercase = any(
+            not assignment["name"].isupper() for assignment in map(_ASSIGNMENT.match, lines) if assignment
+        )
+        if (spaced or has_lowercase) and _values("toml", raw, file):
             yield "toml"
         return
     if exports and _values("shell", raw, file):
@@ -193,17 +195,19 @@ def _is_dotenv(document: Document) -> bool:
     from .dotenv import iter_assignments
 
     try:
-        every = list(iter_assignments(document))
+        assignments = list(iter_assignments(document))
     except CorruptError:
         return False
-    return bool(every) and all(_ASSIGNMENT.match(one) and not _SUBSTITUTION.search(one) for one in every)
+    return bool(assignments) and all(
+        _ASSIGNMENT.match(assignment) and not _SUBSTITUTION.search(assignment) for assignment in assignments
+    )
 
 
 def _is_for_a_shell(raw: bytes, file: str) -> bool:
     """Whether a shell and python-dotenv read a value differently; both replace ``${…}``."""
-    others = _values("dotenv", raw, file)
-    read = {key: value.rstrip("\r") for key, value in _values("shell", raw, file).items() if "$" not in value}
-    return any(others.get(key) != value for key, value in read.items())
+    dotenv_values = _values("dotenv", raw, file)
+    shell_values = {key: value.rstrip("\r") for key, value in _values("shell", raw, file).items() if "$" not in value}
+    return any(dotenv_values.get(key) != value for key, value in shell_values.items())
 
 
 def _values(name: str, raw: bytes, file: str) -> dict[str, str]:

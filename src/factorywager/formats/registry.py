@@ -68,8 +68,8 @@ class ToolFile:
 
     def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See the general format's ``read``."""
-        founds = _module(self._general).read(raw, file, environment)
-        return [found._replace(secret=True) if self._is_secret(found.key) else found for found in founds]
+        found_values = _module(self._general).read(raw, file, environment)
+        return [found._replace(secret=True) if self._is_secret(found.key) else found for found in found_values]
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
         """See the general format's ``read_values``."""
@@ -82,9 +82,9 @@ class ToolFile:
 class KeyRedactingFormat:
     """Wraps a format to redact secret-looking parts of its keys (`names`), and to pin the values of sops files."""
 
-    def __init__(self, form: Format) -> None:
-        self._form = form
-        self.name = form.name
+    def __init__(self, file_format: Format) -> None:
+        self._form = file_format
+        self.name = file_format.name
 
     def recognizes(self, file: str) -> bool:
         """See `Format.recognizes`."""
@@ -98,16 +98,16 @@ class KeyRedactingFormat:
         """
         if not raw.strip():
             return []  # an empty file, in any format
-        founds = self._form.read(raw, file, environment)
-        if any(not found.key for found in founds):
+        found_values = self._form.read(raw, file, environment)
+        if any(not found.key for found in found_values):
             raise CorruptError(
                 f"{file}: expected named values, found a single value", hint="store the value with `fw set NAME`"
             )
         if sops.is_encrypted(raw):
-            founds = sops.pin_values(founds)
+            found_values = sops.pin_values(found_values)
         return [
             found._replace(remarks=(*found.remarks, _INVISIBLE)) if _ODD.search(found.value) else found
-            for found in redact_keys(founds)
+            for found in redact_keys(found_values)
         ]
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -121,16 +121,16 @@ class SelectedFieldsFormat:
     """A format whose secrets the user has named, by the names of columns or fields.
 
     Args:
-        form: the format; one of the list in this module.
+        file_format: the format; one of the list in this module.
         names: of columns or fields; those of a table may be numbers, from 1.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, form: Format, names: Sequence[str]) -> None:
-        self._form = form
+    def __init__(self, file_format: Format, names: Sequence[str]) -> None:
+        self._form = file_format
         self._names = frozenset(map(str.casefold, names))
-        self.name = form.name
+        self.name = file_format.name
 
     def recognizes(self, file: str) -> bool:
         """See `Format.recognizes`."""
@@ -142,9 +142,9 @@ class SelectedFieldsFormat:
         Raises:
             CorruptError: no value has one of these names.
         """
-        founds = self._form.read(raw, file, environment)
-        marked = [found._replace(secret=True) if self._has(found) else found for found in founds]
-        if founds and marked == founds:
+        found_values = self._form.read(raw, file, environment)
+        marked = [found._replace(secret=True) if self._has(found) else found for found in found_values]
+        if found_values and marked == found_values:
             raise CorruptError(f"{file}: the specified column or field was not found", hint=_NO_FIELD)
         return marked
 
@@ -234,24 +234,28 @@ def by_name(name: str) -> Format:
     """
     if name.startswith(_TABLE):
         return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_TABLE))))
-    form = _FORMATS.get(name)
-    if form is None:
+    file_format = _FORMATS.get(name)
+    if file_format is None:
         from ..model.suggestions import suggest_name
 
-        near = suggest_name(name, NAMES)
-        hint = f"{f'did you mean {near}? Use' if near else 'use'} one of: {', '.join(NAMES)}"
+        suggestion = suggest_name(name, NAMES)
+        hint = f"{f'did you mean {suggestion}? Use' if suggestion else 'use'} one of: {', '.join(NAMES)}"
         raise ArgumentValueError(f"unknown format {name!r}", hint=hint)
-    return KeyRedactingFormat(_module(form) if isinstance(form, str) else form)
+    return KeyRedactingFormat(_module(file_format) if isinstance(file_format, str) else file_format)
 
 
-def with_secret_fields(form: Format, names: Sequence[str]) -> Format:
+def with_secret_fields(file_format: Format, names: Sequence[str]) -> Format:
     """The same format, with secrets in the columns or fields that the user has named.
 
     .. versionadded:: 1.4
     """
     if not names:
-        return form
-    return by_name(_TABLE + format_row(names)) if form.name == csv.name else SelectedFieldsFormat(form, names)
+        return file_format
+    return (
+        by_name(_TABLE + format_row(names))
+        if file_format.name == csv.name
+        else SelectedFieldsFormat(file_format, names)
+    )
 
 
 def _module(name: str) -> Format:
@@ -260,4 +264,4 @@ def _module(name: str) -> Format:
 
 def recognize(path: str) -> Format | None:
     """The format that a file with this path most likely has; ``None`` if the path suggests none."""
-    return next((form for form in map(by_name, NAMES) if form.recognizes(path)), None)
+    return next((file_format for file_format in map(by_name, NAMES) if file_format.recognizes(path)), None)

@@ -75,8 +75,10 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     used = set(_USED.findall(document.text))
     words = group_by_key(_assignments(document), lambda word: word.variable)
-    founds = [_make_found(document, every, is_used=variable in used) for variable, every in words.items()]
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = [
+        _make_found(document, occurrences, is_used=variable in used) for variable, occurrences in words.items()
+    ]
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -84,11 +86,13 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return {word.variable: word.value for word in _assignments(Document(raw, file))}
 
 
-def _make_found(document: Document, every: list[_Word], *, is_used: bool) -> FoundValue:
-    last = every[-1]
-    same = [word for word in every if word.value == last.value]
-    lines = (document.line(word.begin) for word in every)
-    remarks = [*describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(every))]
+def _make_found(document: Document, occurrences: list[_Word], *, is_used: bool) -> FoundValue:
+    last = occurrences[-1]
+    same = [word for word in occurrences if word.value == last.value]
+    lines = (document.line(word.begin) for word in occurrences)
+    remarks = [
+        *describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences))
+    ]
     if is_used and not last.is_made:
         remarks.append("the script also reads this variable, and will get the replacement if you change the file")
     if document.text.startswith("\r", last.end):
@@ -104,7 +108,7 @@ def _make_found(document: Document, every: list[_Word], *, is_used: bool) -> Fou
         () if last.is_made else tuple(document.place(word.value_begin, word.end, _write) for word in same),
         tuple(remarks),
         origin=_COMPUTED if last.is_made else None,
-        others=tuple(word.value for word in every if word.value != last.value),
+        others=tuple(word.value for word in occurrences if word.value != last.value),
     )
 
 
@@ -179,53 +183,53 @@ class _Script:
     def _word(self, at: int) -> _Word:
         assignment = _ASSIGNMENT.match(self._text, at)
         begin = at if assignment is None else assignment.end()
-        end, value, is_made = self._value(begin)
+        end, value, is_computed = self._value(begin)
         if assignment is None and (listed := _LIST.match(self._text, at)) is not None:
             begin, end = listed.end(), self._skip_brackets(listed.end(), ")")
             return _Word(at, end, listed[1], self._text[begin : end - 1], begin, is_made=True)
         if assignment is None:
             return _Word(at, max(end, at + 1))
-        return _Word(at, end, assignment[1], value.replace("\r\n", "\n"), begin, is_made)
+        return _Word(at, end, assignment[1], value.replace("\r\n", "\n"), begin, is_computed)
 
     def _value(self, at: int) -> tuple[int, str, bool]:
         """Return the end of the word at ``at``, its unquoted text, and whether the shell computes any of it."""
-        text, begin, parts, is_made = self._text, at, list[str](), False
+        text, begin, parts, is_computed = self._text, at, list[str](), False
         while at < len(text):
             plain = _PLAIN.match(text, at)
             if plain is not None:
                 parts.append(plain[0])
                 at = plain.end()
                 continue
-            mark, after = text[at], at + 1
-            if mark in " \t\r\n;&|()<>":
+            char, after = text[at], at + 1
+            if char in " \t\r\n;&|()<>":
                 break
-            if mark == "\\":
+            if char == "\\":
                 after = at + 2 + text.startswith("\r\n", at + 1)
-                parts.append(text[at + 1 : after].lstrip("\r\n") if after <= len(text) else mark)
+                parts.append(text[at + 1 : after].lstrip("\r\n") if after <= len(text) else char)
                 after = min(after, len(text))
-            elif mark == "'":
-                after = self._skip_quoted(at, mark)
+            elif char == "'":
+                after = self._skip_quoted(at, char)
                 parts.append(text[at + 1 : after - 1])
-            elif mark == '"':
-                after, inside, made = self._read_double_quoted(at)
+            elif char == '"':
+                after, inside, is_part_computed = self._read_double_quoted(at)
                 parts.append(inside)
-                is_made |= made
-            elif mark == "~":
-                is_made |= at == begin or text[at - 1] == ":"
-                parts.append(mark)
-            elif mark == "{":
-                is_made |= _BRACES.match(text, at) is not None
-                parts.append(mark)
+                is_computed |= is_part_computed
+            elif char == "~":
+                is_computed |= at == begin or text[at - 1] == ":"
+                parts.append(char)
+            elif char == "{":
+                is_computed |= _BRACES.match(text, at) is not None
+                parts.append(char)
             else:
                 after = self._skip_substitution(at)
-                is_made |= after > at + 1
+                is_computed |= after > at + 1
                 parts.append(text[at:after])
             at = after
-        return at, "".join(parts), is_made
+        return at, "".join(parts), is_computed
 
     def _read_double_quoted(self, at: int) -> tuple[int, str, bool]:
         """Like `_value`, for text between double quotes."""
-        text, opened, parts, is_made = self._text, at, list[str](), False
+        text, opened, parts, is_computed = self._text, at, list[str](), False
         at += 1
         while True:
             plain = _IN_DOUBLE.match(text, at)
@@ -235,14 +239,14 @@ class _Script:
                 parts.append(plain[0])
                 at = plain.end()
             elif text[at] == '"':
-                return at + 1, "".join(parts), is_made
+                return at + 1, "".join(parts), is_computed
             elif text[at] == "\\":
                 escaped = text[at + 1 : at + 2]
                 parts.append("" if escaped == "\n" else escaped if escaped in '$`"\\' else f"\\{escaped}")
                 at += 2
             else:
                 after = self._skip_substitution(at, in_double=True)
-                is_made |= after > at + 1
+                is_computed |= after > at + 1
                 parts.append(text[at:after])
                 at = after
 
@@ -263,8 +267,8 @@ class _Script:
         parameter = _PARAMETER.match(text, at)
         return at + 1 if parameter is None else parameter.end()
 
-    def _skip_quoted(self, at: int, mark: str) -> int:
-        found = _QUOTED[mark].match(self._text, at)
+    def _skip_quoted(self, at: int, quote: str) -> int:
+        found = _QUOTED[quote].match(self._text, at)
         if found is None:
             self._document.reject(at, "unclosed quote", _HINT)
         return found.end()
@@ -279,28 +283,28 @@ class _Script:
         self._depth += 1
         if self._depth > MAX_DEPTH:
             self._document.reject(opened, "expressions are nested too deeply")
-        is_sum = text[at - 2 : at] == "(("  # in which << and # have other meanings
+        is_arithmetic = text[at - 2 : at] == "(("  # in which << and # have other meanings
         while True:
-            plain, mark = _IN_NESTED.match(text, at), text[at : at + 1]
-            if not mark:
+            plain, char = _IN_NESTED.match(text, at), text[at : at + 1]
+            if not char:
                 self._document.reject(opened, "unclosed bracket", _HINT)
             elif plain is not None:
                 at = plain.end()
-            elif mark == close:
+            elif char == close:
                 self._depth -= 1
                 return at + 1
-            elif mark == "\\":
+            elif char == "\\":
                 at += 2
-            elif mark == "'" and not in_double:
-                at = self._skip_quoted(at, mark)
-            elif mark == '"':
+            elif char == "'" and not in_double:
+                at = self._skip_quoted(at, char)
+            elif char == '"':
                 at = self._read_double_quoted(at)[0]
-            elif mark in "$`":
+            elif char in "$`":
                 at = self._skip_substitution(at, in_double=in_double)
-            elif close == ")" and mark == "(":
+            elif close == ")" and char == "(":
                 at = self._skip_brackets(at + 1, ")")
             else:
-                at = at + 1 if close == "}" or is_sum else self._skip_comment_or_here_document(at)
+                at = at + 1 if close == "}" or is_arithmetic else self._skip_comment_or_here_document(at)
 
     def _skip_comment_or_here_document(self, at: int) -> int:
         """The position after a comment, a here-document, or this character."""

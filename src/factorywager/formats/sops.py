@@ -29,9 +29,9 @@ def is_encrypted(raw: bytes) -> bool:
     return b"ENC[AES256_GCM," in raw and _MAC.search(raw) is not None
 
 
-def pin_values(founds: Sequence[FoundValue]) -> list[FoundValue]:
+def pin_values(found_values: Sequence[FoundValue]) -> list[FoundValue]:
     """Mark all values of an encrypted file as ones that must stay.  A secret in plaintext is still reported."""
-    return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in founds]
+    return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in found_values]
 
 
 def detect_type(raw: bytes) -> str | None:
@@ -73,19 +73,19 @@ def read_dotenv(plain: bytes, file: str) -> dict[str, str]:
     return {name: value.replace("\\n", "\n") for name, _, value in lines}
 
 
-def flag_ambiguous(raw: bytes, founds: Sequence[FoundValue]) -> list[FoundValue]:
+def flag_ambiguous(raw: bytes, found_values: Sequence[FoundValue]) -> list[FoundValue]:
     """Add a remark to the values of a piped dotenv file that sops means differently.  Nothing marks its output."""
     if b"\n\n" in raw:  # sops prints no empty lines
-        return list(founds)
+        return list(found_values)
     try:
-        theirs = read_dotenv(raw, "")
+        sops_values = read_dotenv(raw, "")
     except CorruptError:
-        return list(founds)
+        return list(found_values)
     return [
         found._replace(remarks=(*found.remarks, _PIPED))
-        if theirs.get(found.key, found.value).removesuffix("\r") != found.value
+        if sops_values.get(found.key, found.value).removesuffix("\r") != found.value
         else found
-        for found in founds
+        for found in found_values
     ]
 
 

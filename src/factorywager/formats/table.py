@@ -75,8 +75,8 @@ class Layout(NamedTuple):
             spans = next(places, [])
             if row:
                 # a field without a place gets an empty one, which `verify_places` drops
-                every = zip(row, chain(spans, repeat((0, 0))), strict=False)
-                rows.append([self._field(document, text, *span) for text, span in every])
+                fields = zip(row, chain(spans, repeat((0, 0))), strict=False)
+                rows.append([self._field(document, text, *span) for text, span in fields])
 
     def read(self, written: str) -> str:
         """The text within quotes, without its escapes."""
@@ -165,8 +165,10 @@ def preview_table(text: str, *, tabs: bool = False) -> list[TablePreview]:
     line = _SEPARATOR.match(text)
     begin = line.end() if line else 0
     delimiters = (line["delimiter"],) if line else ("\t",) if tabs else DELIMITERS
-    made = [TablePreview(Layout(mark, begin), _first_rows(text, Layout(mark, begin))) for mark in delimiters]
-    return [each for each in made if each.rows]
+    previews = [
+        TablePreview(Layout(delimiter, begin), _first_rows(text, Layout(delimiter, begin))) for delimiter in delimiters
+    ]
+    return [each for each in previews if each.rows]
 
 
 def _first_rows(text: str, layout: Layout) -> list[list[str]]:
@@ -196,9 +198,9 @@ def resolve_layout(document: Document, layout: Layout, head: int) -> tuple[Layou
         rows = layout.rows(document)
     except CorruptError:
         spaced = layout._replace(is_spaced=True)
-        for way in (spaced, layout._replace(is_escaped=True)) if '\\"' in document.text else (spaced,):
+        for candidate in (spaced, layout._replace(is_escaped=True)) if '\\"' in document.text else (spaced,):
             with suppress(CorruptError):
-                return way, way.rows(document)
+                return candidate, candidate.rows(document)
         raise
     if _has_padding(document, rows, head):
         layout = layout._replace(is_spaced=True)

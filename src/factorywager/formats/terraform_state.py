@@ -21,18 +21,20 @@ _MEMBERS: Final = {"version", "serial", "lineage", "resources"}
 _TYPED: Final = {"value", "type"}  # an attribute that may be of any type is written with its type
 
 
-def read(document: Document, founds: list[FoundValue]) -> list[FoundValue]:
+def read(document: Document, found_values: list[FoundValue]) -> list[FoundValue]:
     """The values of a JSON file; those of a state without their places, and with its marks."""
     root = parse_json(document)[0] if _MARK in document.text else None
     if not isinstance(root, dict) or not root.keys() >= _MEMBERS:
-        return founds
-    begins = tuple({join_key_path(path) for path in _list_sensitive_paths(root)})
-    members = tuple(f"{begin}{sign}" for begin in begins for sign in ".[")
+        return found_values
+    sensitive_keys = tuple({join_key_path(path) for path in _list_sensitive_paths(root)})
+    prefixes = tuple(f"{begin}{sign}" for begin in sensitive_keys for sign in ".[")
     return [
         found._replace(
-            places=(), remarks=(), secret=found.secret or found.key in begins or found.key.startswith(members) or None
+            places=(),
+            remarks=(),
+            secret=found.secret or found.key in sensitive_keys or found.key.startswith(prefixes) or None,
         )
-        for found in founds
+        for found in found_values
     ]
 
 

@@ -45,7 +45,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     root = parse_document(document)
     values = flatten_values(root, document)
-    founds = []
+    found_values = []
     leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_long(leaf.path)]
     fields = find_field_labels(
         {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}, find_true_paths(root)
@@ -60,8 +60,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             place = document.place(leaf.begin, leaf.end, make_assignment_writer(name, _write))
             field = fields.get(leaf.path, UNKNOWN)
             line = document.line(leaf.begin)
-            founds.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+            found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -74,8 +74,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             credentials.
     """
     document = Document(raw, file)
-    founds = manifests.read(make_found_values(document, *parse_leaves(document)))
-    return verify_places(raw, founds, lambda changed: read_values(changed, file, environment))
+    found_values = manifests.read(make_found_values(document, *parse_leaves(document)))
+    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -83,30 +83,32 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return manifests.read_values(values(read_leaves(Document(raw, file))))
 
 
-def values(every: list[YamlLeaf]) -> dict[str, str]:
+def values(leaves: list[YamlLeaf]) -> dict[str, str]:
     """The values by key."""
-    return {join_key_path(leaf.path): leaf.value for leaf in every}
+    return {join_key_path(leaf.path): leaf.value for leaf in leaves}
 
 
-def make_found_values(document: Document, every: list[YamlLeaf], switches: Sequence[KeyPath] = ()) -> list[FoundValue]:
+def make_found_values(
+    document: Document, leaves: list[YamlLeaf], true_paths: Sequence[KeyPath] = ()
+) -> list[FoundValue]:
     """The values of the file, each with its places.
 
     Args:
-        switches: the paths of ``true``.
+        true_paths: the paths of ``true``.
     """
-    leaves_by_key = group_by_key(every, lambda leaf: join_key_path(leaf.path))
-    fields = find_field_labels({leaf.path: leaf.value for leaf in every}, switches)
-    founds = []
-    for key, same in leaves_by_key.items():
-        one, field = _make_found(document, key, same), fields.get(same[-1].path, UNKNOWN)
-        founds.append(one._replace(beside=one.beside or field.name, secret=field.secret))
-    return founds
+    leaves_by_key = group_by_key(leaves, lambda leaf: join_key_path(leaf.path))
+    fields = find_field_labels({leaf.path: leaf.value for leaf in leaves}, true_paths)
+    found_values = []
+    for key, occurrences in leaves_by_key.items():
+        found, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNKNOWN)
+        found_values.append(found._replace(beside=found.beside or field.name, secret=field.secret))
+    return found_values
 
 
-def _make_found(document: Document, key: str, every: list[YamlLeaf]) -> FoundValue:
-    last = every[-1]
-    lines = (document.line(leaf.begin) for leaf in every)
-    alike = all(leaf.value == last.value for leaf in every)
+def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> FoundValue:
+    last = occurrences[-1]
+    lines = (document.line(leaf.begin) for leaf in occurrences)
+    alike = all(leaf.value == last.value for leaf in occurrences)
     remarks = [*describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
     origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", outside=True)
     found = FoundValue(
@@ -115,7 +117,7 @@ def _make_found(document: Document, key: str, every: list[YamlLeaf]) -> FoundVal
         document.line(last.begin),
         beside=last.name,
         origin=origin,
-        others=tuple(leaf.value for leaf in every if leaf.value != last.value),
+        others=tuple(leaf.value for leaf in occurrences if leaf.value != last.value),
     )
     if last.alias_of is not None:
         remarks.append("the value is a YAML alias and changes with its anchor")
@@ -124,7 +126,7 @@ def _make_found(document: Document, key: str, every: list[YamlLeaf]) -> FoundVal
         remarks.append("the value is not a string, but a replacement will be written as one")
     places = tuple(
         document.place(leaf.begin, leaf.end, make_assignment_writer(leaf.name, _write))
-        for leaf in every
+        for leaf in occurrences
         if leaf.value == last.value and leaf.alias_of is None
     )
     return found._replace(places=places, remarks=tuple(remarks))
@@ -225,8 +227,10 @@ class _Walk:
                 self._document.reject(event.start_mark.index, "values are nested too deeply")
             else:
                 outer = self._open[-1].tag if self._open else None
-                own = event.tag if event.tag and not event.tag.startswith("tag:yaml.org,2002:") else None
-                self._open.append(_Collection(path, own or outer, is_list=isinstance(event, yaml.SequenceStartEvent)))
+                custom_tag = event.tag if event.tag and not event.tag.startswith("tag:yaml.org,2002:") else None
+                self._open.append(
+                    _Collection(path, custom_tag or outer, is_list=isinstance(event, yaml.SequenceStartEvent))
+                )
 
     def _path(self, event: Any) -> KeyPath | None:
         """The node's path; ``None`` if it is the name of the next node."""
@@ -257,9 +261,16 @@ class _Walk:
         begin = properties.end() if properties else begin
         end = begin + len(text[begin:end].rstrip())  # a block's end mark is after the empty lines that follow it
         name, value = split_assignment(path, event.value) or (None, event.value)
-        own = None if tag.startswith("tag:yaml.org,2002:") else tag
+        custom_tag = None if tag.startswith("tag:yaml.org,2002:") else tag
         leaf = YamlLeaf(
-            path, value, begin, end, tag == _TEXT, None, name, own or (self._open[-1].tag if self._open else None)
+            path,
+            value,
+            begin,
+            end,
+            tag == _TEXT,
+            None,
+            name,
+            custom_tag or (self._open[-1].tag if self._open else None),
         )
         if event.anchor is not None:
             self._anchored[event.anchor] = leaf

@@ -124,21 +124,21 @@ class _Builder:
         return text
 
     def _build_mapping(self, depth: int) -> dict[str, Any]:
-        own: dict[str, Any] = {}
+        explicit: dict[str, Any] = {}
         merged: dict[str, Any] = {}
         for event in self._take_children():
             at = event.start_mark.index
             key = self._build_node(event, depth)
             if not isinstance(key, str):
                 self._document.reject(at, "invalid YAML: keys must be strings")
-            if key in own:
+            if key in explicit:
                 self._document.reject(at, "invalid YAML: duplicate key", "remove one of the two")
-            own[key] = value = self._build_node(next(self._events), depth)
+            explicit[key] = value = self._build_node(next(self._events), depth)
             if key == "<<":
-                own[key] = _RESET
+                explicit[key] = _RESET
                 for each in reversed(value) if isinstance(value, list) else [value]:  # the first one wins
                     if not isinstance(each, dict):
                         self._document.reject(at, "invalid YAML: `<<` needs a mapping or a list of mappings")
                     merged |= each
-        inherited = {key: value for key, value in merged.items() if key not in own}
-        return inherited | {key: value for key, value in own.items() if value is not _RESET}
+        inherited = {key: value for key, value in merged.items() if key not in explicit}
+        return inherited | {key: value for key, value in explicit.items() if value is not _RESET}

@@ -138,12 +138,12 @@ def _anchor_digits(form: EncodedForm) -> Iterator[Anchor]:
     size = len(value)
     per_pair = 2 + len(form.separator)
     is_wide = 0 in value
-    twice = form.separator in (b" ", b":", b",", b", 0x") or not (form.separator or is_wide)  # broken into lines
-    count = max(2, min(size // 2 if twice else size, -(-_PIECE // per_pair)))
-    begin = max(0, size // 2 - count) if twice else (size - count) // 2
+    may_wrap = form.separator in (b" ", b":", b",", b", 0x") or not (form.separator or is_wide)  # broken into lines
+    count = max(2, min(size // 2 if may_wrap else size, -(-_PIECE // per_pair)))
+    begin = max(0, size // 2 - count) if may_wrap else (size - count) // 2
     if is_wide:
         begin |= 1  # the engine needs a tenth of a second more for several texts that end with the digits of a NUL
-    for at in (begin, begin + count) if twice else (begin,):
+    for at in (begin, begin + count) if may_wrap else (begin,):
         written = value[at : at + count].hex("?").replace("?", form.separator.decode())
         yield Anchor(SearchPattern(written.encode(), True), min(size, at + count))
 
@@ -222,17 +222,17 @@ def _with_escapes(value: bytes) -> Iterator[Anchor]:
 def _window(units: list[bytes]) -> tuple[int, int]:
     """Begin and end of the longest part with the fewest characters that may be escaped."""
     best, found = (0, 0), (0, 0)
-    for most in range(1, _MAX_ESCAPES + 1):
+    for max_escapes in range(1, _MAX_ESCAPES + 1):
         begin = escapes = 0
         for end, unit in enumerate(units, 1):
             escapes += not unit.isalnum()
-            while escapes > most or end - begin > _PIECE:
+            while escapes > max_escapes or end - begin > _PIECE:
                 escapes -= not units[begin].isalnum()
                 begin += 1
             if end - begin > found[1] - found[0]:
                 found = begin, end
         best = found
-        if best[1] - best[0] > _SHORT_RUN - (most > 1):
+        if best[1] - best[0] > _SHORT_RUN - (max_escapes > 1):
             break
     return best
 

@@ -140,35 +140,35 @@ class TextMatcher:
             states = {}
             todo = list(reached)
             while todo:
-                here = todo.pop()
-                if here >= size:
+                position = todo.pop()
+                if position >= size:
                     self.partial_length = index
                     continue
-                kinds, byte = reached[here], data[here]
+                notations, byte = reached[position], data[position]
                 if byte == value[index]:
-                    states.setdefault(here + 1, kinds)
+                    states.setdefault(position + 1, notations)
                 if self._wrapped and byte in GAP_START_BYTES:
-                    for end in find_gap_ends(data, here):
+                    for end in find_gap_ends(data, position):
                         if end not in reached:
-                            reached[end] = kinds
+                            reached[end] = notations
                             todo.append(end)
                 if byte not in READERS:
                     continue
-                if size - here < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[here:]), value[index]):
+                if size - position < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[position:]), value[index]):
                     self.partial_length = index
                 if byte == 0x0D and value[index] == 0x0A:
-                    reached.setdefault(here + 1, kinds)
-                    todo.append(here + 1)
-                for text, end, kind in self._readings(data, here):
+                    reached.setdefault(position + 1, notations)
+                    todo.append(position + 1)
+                for text, end, kind in self._readings(data, position):
                     if not text or (text == b"\r" and value[index] == 0x0A):
-                        if end not in reached and end > here:
-                            reached[end] = kinds | {kind}
+                        if end not in reached and end > position:
+                            reached[end] = notations | {kind}
                             todo.append(end)
                     elif value[index : index + len(text)] == text:
                         if len(text) == 1:
-                            states.setdefault(end, kinds | {kind})
+                            states.setdefault(end, notations | {kind})
                         else:
-                            waiting.setdefault(index + len(text), {}).setdefault(end, kinds | {kind})
+                            waiting.setdefault(index + len(text), {}).setdefault(end, notations | {kind})
             if not states and not waiting:
                 return None
             if len(states) > MAX_READINGS:
@@ -190,22 +190,22 @@ class TextMatcher:
         for left in range(index, 0, -1):
             todo = list(reached[left])
             while todo:
-                here = todo.pop()
-                kinds = reached[left][here]
-                if here and data[here - 1] == value[left - 1]:
-                    reached[left - 1].setdefault(here - 1, kinds)
+                position = todo.pop()
+                notations = reached[left][position]
+                if position and data[position - 1] == value[left - 1]:
+                    reached[left - 1].setdefault(position - 1, notations)
                 before_new_line = left < len(value) and value[left] == 0x0A
-                if here and before_new_line and data[here - 1] == 0x0D and here - 1 not in reached[left]:
-                    reached[left][here - 1] = kinds
-                    todo.append(here - 1)
+                if position and before_new_line and data[position - 1] == 0x0D and position - 1 not in reached[left]:
+                    reached[left][position - 1] = notations
+                    todo.append(position - 1)
                 is_plain = not before_new_line and value[left - 1] < 0x80 and chr(value[left - 1]).isalnum()
-                for begin, text, kind in self._ending(data, here, is_plain):
+                for begin, text, kind in self._ending(data, position, is_plain):
                     if not text or (text == b"\r" and before_new_line):
                         if begin not in reached[left]:
-                            reached[left][begin] = kinds | {kind}
+                            reached[left][begin] = notations | {kind}
                             todo.append(begin)
                     elif left >= len(text) and value[left - len(text) : left] == text:
-                        reached[left - len(text)].setdefault(begin, kinds | {kind})
+                        reached[left - len(text)].setdefault(begin, notations | {kind})
             if len(reached[left - 1]) > MAX_READINGS:
                 reached[left - 1] = dict(sorted(reached[left - 1].items())[-MAX_READINGS:])
             reached[left] = {}
@@ -247,7 +247,7 @@ def _is_cut_off(tail: bytes, byte: int) -> bool:
     if _CUT_OFF.fullmatch(tail):
         return True
     short = _RUN.sub(b"\\\\", tail)
-    return any(len(short) < len(way) and way.startswith(short) for way in _list_encodings(byte))
+    return any(len(short) < len(encoding) and encoding.startswith(short) for encoding in _list_encodings(byte))
 
 
 @cache
@@ -255,7 +255,7 @@ def _list_encodings(byte: int) -> frozenset[bytes]:
     """Each way to write a byte of ASCII, with one backslash for several; the first byte of any other character."""
     if byte > 0x7F:
         return frozenset((b"\\u0000", b"%00", b"&#0000;", b"\\x00", b"\\000"))
-    return frozenset(_RUN.sub(b"\\\\", way) for way in list_escapes(bytes((byte,))))
+    return frozenset(_RUN.sub(b"\\\\", encoding) for encoding in list_escapes(bytes((byte,))))
 
 
 def _choose_notation(kinds: frozenset[str]) -> str:
@@ -281,37 +281,37 @@ class FormMatch(NamedTuple):
     notation: str
 
 
-def make_matcher(text: Data, manner: MatchMode) -> DigitMatcher | TextMatcher:
+def make_matcher(text: Data, mode: MatchMode) -> DigitMatcher | TextMatcher:
     """Create the matcher that compares a form with data, character by character."""
-    base = BASES.get(manner)
-    return DigitMatcher(text, base) if base else TextMatcher(text, wrapped=manner is not MatchMode.TEXT)
+    base = BASES.get(mode)
+    return DigitMatcher(text, base) if base else TextMatcher(text, wrapped=mode is not MatchMode.TEXT)
 
 
-def match_form(view: memoryview, text: Data, manner: MatchMode, until: int, end: int) -> FormMatch | None:
+def match_form(view: memoryview, text: Data, mode: MatchMode, until: int, end: int) -> FormMatch | None:
     """The place of a form whose first ``until`` bytes end at ``end``, if all of it is there."""
     begin = end - until
-    if manner in _LITERAL and begin >= 0 and view[begin : begin + len(text)] == text:
+    if mode in _LITERAL and begin >= 0 and view[begin : begin + len(text)] == text:
         return FormMatch(begin, begin + len(text), PLAIN)
-    if manner is MatchMode.EXACT:
+    if mode is MatchMode.EXACT:
         return None
-    if manner is MatchMode.WIDE:
+    if mode is MatchMode.WIDE:
         return _match_utf16(view, text, until, end)
-    return _match_escaped(view, text, manner, until, end)
+    return _match_escaped(view, text, mode, until, end)
 
 
-def _match_escaped(view: memoryview, text: Data, manner: MatchMode, until: int, end: int) -> FormMatch | None:
-    compared = make_matcher(text, manner)
+def _match_escaped(view: memoryview, text: Data, mode: MatchMode, until: int, end: int) -> FormMatch | None:
+    matcher = make_matcher(text, mode)
     spread = MAX_EXPANSION * len(text) + CONTEXT
     low, high = max(0, end - spread), min(len(view), end + spread)
     data = view[low:high].tobytes()
-    behind = compared.match_forward(data, end - low, until)
-    if behind is None:
+    forward = matcher.match_forward(data, end - low, until)
+    if forward is None:
         return None
-    before = compared.match_backward(data, end - low, until)
-    if before is None:
+    backward = matcher.match_backward(data, end - low, until)
+    if backward is None:
         return None
-    notation = next((kind for kind in (before[1], behind[1]) if kind != PLAIN), PLAIN)
-    return FormMatch(low + before[0], low + behind[0], notation)
+    notation = next((kind for kind in (backward[1], forward[1]) if kind != PLAIN), PLAIN)
+    return FormMatch(low + backward[0], low + forward[0], notation)
 
 
 def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatch | None:
@@ -328,5 +328,5 @@ def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatc
         return None
     first = low + 2 * found.begin
     # whether NULs precede the characters or follow them
-    is_big = first > 0 and view[first - 1] == 0 and (len(others) < found.end or others[found.end - 1] != 0)
-    return FormMatch(first - is_big, low + 2 * found.end - is_big, found.notation)
+    is_big_endian = first > 0 and view[first - 1] == 0 and (len(others) < found.end or others[found.end - 1] != 0)
+    return FormMatch(first - is_big_endian, low + 2 * found.end - is_big_endian, found.notation)

@@ -143,9 +143,9 @@ def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs:
     if end < len(text) and text[end] in ";:":
         yield from _members(document, _PAIR, end + 1, unquote_value, _make_quoter(text))
         return
-    plus = unquote if scheme in _LIBPQ else _decode_form_value
+    decode = unquote if scheme in _LIBPQ else _decode_form_value
     for found in _PARAMETER.finditer(text, end + 1):
-        yield _member(document, unquote(found[1].lstrip("?#")), found.span(2), plus, _percent_encode)
+        yield _member(document, unquote(found[1].lstrip("?#")), found.span(2), decode, _percent_encode)
 
 
 def _decode_form_value(text: str) -> str:
@@ -164,13 +164,13 @@ def _members(
     write: Callable[[str, str], str],
 ) -> Iterator[FoundValue]:
     """Yield every pair from ``begin`` on, or nothing unless the pairs make up all of the remaining text."""
-    founds, at = [], begin
+    found_values, at = [], begin
     while (found := pattern.match(document.text, at)) is not None:
         written = found["value"]
-        founds.append(_member(document, found["name"], found.span("value"), read, partial(write, written)))
+        found_values.append(_member(document, found["name"], found.span("value"), read, partial(write, written)))
         at = found.end()
     if not document.text[at:].strip("; \t\r\n"):
-        yield from founds
+        yield from found_values
 
 
 def _pairs(document: Document) -> Iterator[FoundValue]:
@@ -186,10 +186,10 @@ def unquote_value(text: str) -> str:
 
 def _make_quoter(text: str) -> Callable[[str, str], str]:
     """Writes a value with the quotes of the old one, or with those that this text requires."""
-    usual = "{" if _ODBC_SIGNS.search(text) else '"'
+    default_quote = "{" if _ODBC_SIGNS.search(text) else '"'
 
     def write(old: str, new: str) -> str:
-        mark = old[:1] if unquote_value(old) != old else "" if _SAFE.fullmatch(new) else usual
+        mark = old[:1] if unquote_value(old) != old else "" if _SAFE.fullmatch(new) else default_quote
         if not mark:
             return new
         return f"{mark}{new.replace(_ENDS[mark], 2 * _ENDS[mark])}{_ENDS[mark]}"
@@ -210,9 +210,9 @@ def _conninfo(document: Document) -> Iterator[FoundValue]:
             return new
         return "'" + re.sub(r"(['\\])", r"\\\1", new) + "'"
 
-    founds = list(_members(document, _CONNINFO, 0, read, write))
-    if len(founds) > 1:
-        yield from founds
+    found_values = list(_members(document, _CONNINFO, 0, read, write))
+    if len(found_values) > 1:
+        yield from found_values
 
 
 def _read_comma_list(document: Document) -> Iterator[FoundValue]:

@@ -74,13 +74,13 @@ class IdenticalCopies:
         self.end = begin + self._size
         return True
 
-    def hits(self, most: int | None) -> Iterator[Hit]:
-        """A hit for each copy; if there are more than ``most``, one for all others."""
+    def hits(self, limit: int | None) -> Iterator[Hit]:
+        """A hit for each copy; if there are more than ``limit``, one for all others."""
         size = self._size
-        for begin in self._begins[:most]:
+        for begin in self._begins[:limit]:
             yield Hit(self._stored, self._kind, begin, begin + size)
-        if most is not None and len(self._begins) > most:
-            more = len(self._begins) - most - 1
+        if limit is not None and len(self._begins) > limit:
+            more = len(self._begins) - limit - 1
             yield Hit(self._stored, self._kind, self._begins[-1], self.end, more=more)
 
 

@@ -82,8 +82,8 @@ _ENDINGS: Final = frozenset(("ion_", "nfo_", "live_", "secret_"))  # marks with 
 
 _MAX_CACHED_NAMES: Final = 1 << 14
 _names: dict[bytes, str | None] = {}  # the names of secrets, by the run of characters that they end
-_looks: dict[int, Appearance] = {}  # by the hash of a text, since a text may be a secret
-_MAX_CACHED_LOOKS: Final = 1 << 15
+_appearances: dict[int, Appearance] = {}  # by the hash of a text, since a text may be a secret
+_MAX_CACHED_APPEARANCES: Final = 1 << 15
 
 
 class SecretDetector:
@@ -108,16 +108,16 @@ class SecretDetector:
         self._names: list[int] = []  # where names end
         self._positions: list[tuple[int, int]] = []  # as `_shapes`
 
-    def search(self, data: bytearray | bytes | memoryview, after: int, upto: int) -> list[Hit]:
-        """Return the confirmed hits that end after ``after`` and no later than ``upto``, in order."""
+    def search(self, data: bytearray | bytes | memoryview, after: int, stop: int) -> list[Hit]:
+        """Return the confirmed hits that end after ``after`` and no later than ``stop``, in order."""
         self._shapes, self._names, self._positions = [], [], []
         self._database.scan(data, match_event_handler=self._note)
         if not self._shapes and not self._names and not self._positions:
             return []
         text = bytes(data)
-        hits = set(_find_assigned(text, [end for end in self._names if after <= end < upto]))
-        hits.update(_find_by_shape(text, [(number, end) for number, end in self._shapes if after < end <= upto]))
-        hits.update(_find_by_position(text, [(number, end) for number, end in self._positions if after < end <= upto]))
+        hits = set(_find_assigned(text, [end for end in self._names if after <= end < stop]))
+        hits.update(_find_by_shape(text, [(number, end) for number, end in self._shapes if after < end <= stop]))
+        hits.update(_find_by_position(text, [(number, end) for number, end in self._positions if after < end <= stop]))
         return sorted(hits, key=lambda hit: (hit.begin, hit.kind == ASSIGNED, -hit.end, _ORDER[hit.kind]))
 
     def _note(self, number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
@@ -149,8 +149,8 @@ def _find_by_shape(data: bytes, ends: Iterable[tuple[int, int]]) -> Iterator[Hit
             token = TOKENS[number]
             before = data[max(0, end - _max_length(token)) : end].rsplit(None, 1)[-1]
             after = _REST_OF_WORD.match(data, end, end + _max_length(token))
-            searched[number] = upto = end if after is None else after.end()
-            yield from _find_credentials(data, token, max(0, end - len(before) - 1), upto)
+            searched[number] = stop = end if after is None else after.end()
+            yield from _find_credentials(data, token, max(0, end - len(before) - 1), stop)
 
 
 def _find_by_position(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[Hit]:
@@ -174,8 +174,8 @@ def _matches(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[re
     expression, mark = _expression_of(token), token.marks[0].encode()
     if len(token.marks) > 1 or not token.pattern.replace("\\", "").startswith(token.marks[0]):
         is_whole = data[end : end + 1].isspace() and not _SPACES.search(token.pattern)
-        upto = end if is_whole else end + _max_length(token)
-        yield from (found for found in expression.finditer(data, begin, upto) if found.start() < end)
+        stop = end if is_whole else end + _max_length(token)
+        yield from (found for found in expression.finditer(data, begin, stop) if found.start() < end)
         return
     while (begin := data.find(mark, begin, end + len(mark) - 1)) >= 0:  # which takes a hundredth of the time
         found = expression.match(data, begin)
@@ -208,9 +208,9 @@ def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
                 _names.clear()
             _names[run] = name if name is not None and _is_secret_name(name) else None
         if (name := _names[run]) is not None:
-            each = parse_assignment(data, name, end)
-            if each is not None and _is_secret(each):
-                yield Hit(UNKNOWN, ASSIGNED, each.begin, each.end)
+            assignment = parse_assignment(data, name, end)
+            if assignment is not None and _is_secret(assignment):
+                yield Hit(UNKNOWN, ASSIGNED, assignment.begin, assignment.end)
             elif _ends_in_secret_word(name) and (span := find_secret_after(name, data, end)) is not None:
                 yield Hit(UNKNOWN, ASSIGNED, *span)
 
@@ -233,44 +233,45 @@ def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes],
     return token.is_match(text) and not is_sample(text)
 
 
-def _cached_look(text: str) -> Appearance:
+def _classify_cached(text: str) -> Appearance:
     """`classify_value` with a cache, for a text that follows names repeatedly."""
     key = hash(text)  # 64 bits, made with a secret key of this process
-    if key not in _looks:
-        if len(_looks) >= _MAX_CACHED_LOOKS:
-            _looks.clear()
-        _looks[key] = classify_value(text)
-    return _looks[key]
+    if key not in _appearances:
+        if len(_appearances) >= _MAX_CACHED_APPEARANCES:
+            _appearances.clear()
+        _appearances[key] = classify_value(text)
+    return _appearances[key]
 
 
-def _is_secret(each: Assignment) -> bool:
-    if not _is_secret_name(each.name) or _echoes_name(each) or _is_public(each):
+def _is_secret(assignment: Assignment) -> bool:
+    if not _is_secret_name(assignment.name) or _echoes_name(assignment) or _is_public(assignment):
         return False
-    seen = _cached_look(each.value)
-    if not each.settled:
-        is_other = each.value.startswith("-") or UUID.fullmatch(each.value) is not None
-        return seen is Appearance.RANDOM and _ends_in_secret_word(each.name) and not is_other
-    if not _ends_in_secret_word(each.name):
-        return seen >= Appearance.DRAWN and not _HEX.fullmatch(each.value)
-    if _PASSWORDS.search(each.name) is None:
-        return seen >= Appearance.PASSWORD and len(each.value) >= 8
-    return seen > Appearance.NOTHING
+    appearance = _classify_cached(assignment.value)
+    if not assignment.settled:
+        is_other = assignment.value.startswith("-") or UUID.fullmatch(assignment.value) is not None
+        return appearance is Appearance.RANDOM and _ends_in_secret_word(assignment.name) and not is_other
+    if not _ends_in_secret_word(assignment.name):
+        return appearance >= Appearance.DRAWN and not _HEX.fullmatch(assignment.value)
+    if _PASSWORDS.search(assignment.name) is None:
+        return appearance >= Appearance.PASSWORD and len(assignment.value) >= 8
+    return appearance > Appearance.NOTHING
 
 
-def _is_public(each: Assignment) -> bool:
+def _is_public(assignment: Assignment) -> bool:
     """Whether this is a salt, or a seed that makes random numbers the same again."""
-    return bool(_SALTS.search(each.name) and _HEX.fullmatch(each.value)) or (
-        _SEEDS.search(each.name) is not None and (each.value.isdigit() or UUID.fullmatch(each.value) is not None)
+    return bool(_SALTS.search(assignment.name) and _HEX.fullmatch(assignment.value)) or (
+        _SEEDS.search(assignment.name) is not None
+        and (assignment.value.isdigit() or UUID.fullmatch(assignment.value) is not None)
     )
 
 
-def _echoes_name(each: Assignment) -> bool:
+def _echoes_name(assignment: Assignment) -> bool:
     """Whether the value is a part of the name, a variable or a type: ``private_key: x25519.X25519PrivateKey``."""
-    if each.value.strip("-_").lower() in each.name.lower():
+    if assignment.value.strip("-_").lower() in assignment.name.lower():
         return True
-    if each.quoted:
+    if assignment.quoted:
         return False
-    name, value = each.name.rpartition(".")[2].replace("_", ""), each.value.replace("_", "").lower()
+    name, value = assignment.name.rpartition(".")[2].replace("_", ""), assignment.value.replace("_", "").lower()
     last = _LAST_WORD.search(name)
     return len(name) > 4 and (name.lower() in value or (last is not None and value.endswith(last[0].lower())))
 
@@ -295,10 +296,10 @@ def _to_engine_pattern(token: TokenKind) -> str:
     for found in reversed(list(_REPEATED.finditer(pattern))):
         low, high = int(found[1]), int(found[2])
         if found.end() == len(pattern) and low:
-            enough = f"{{{low}}}"  # the engine need not see the rest
+            quantifier = f"{{{low}}}"  # the engine need not see the rest
         elif high >= 64:
-            enough = f"{{{low},}}"  # upper limits of long repetitions make its tables large
+            quantifier = f"{{{low},}}"  # upper limits of long repetitions make its tables large
         else:
             continue
-        pattern = pattern[: found.start()] + enough + pattern[found.end() :]
+        pattern = pattern[: found.start()] + quantifier + pattern[found.end() :]
     return pattern

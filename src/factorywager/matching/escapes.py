@@ -27,8 +27,8 @@ def split_characters(value: bytes) -> list[bytes]:
 
 def list_spellings(units: Sequence[bytes]) -> list[tuple[bytes, ...]]:
     """Some characters, as written by each encoder that escapes all but letters and digits."""
-    ways = [[unit] * ENCODER_COUNT if unit.isalnum() else list_escapes(unit) for unit in units]
-    return list(zip(*ways, strict=True))
+    escapes = [[unit] * ENCODER_COUNT if unit.isalnum() else list_escapes(unit) for unit in units]
+    return list(zip(*escapes, strict=True))
 
 
 def list_escapes(unit: bytes) -> list[bytes]:
@@ -39,7 +39,7 @@ def list_escapes(unit: bytes) -> list[bytes]:
     """
     digits = [f"{byte:02x}" for byte in unit]
     percent = "".join(f"%{pair.upper()}" for pair in digits)
-    everything = [
+    text_escapes = [
         percent,
         percent.lower(),
         "+" if unit == b" " else percent,  # of forms
@@ -51,14 +51,14 @@ def list_escapes(unit: bytes) -> list[bytes]:
         "".join(f"\\x{pair.upper()}" for pair in digits),
         "".join(f"\\{byte:03o}" for byte in unit),
     ]
-    of_bytes = [
+    byte_escapes = [
         b"".join(b"\\" + bytes((byte,)) for byte in unit),  # Perl's quotemeta
         # zsh's history (Src/utils.c, metafy)
         b"".join(bytes((0x83, byte ^ 0x20)) if 0x83 <= byte <= 0xA2 else bytes((byte,)) for byte in unit),
     ]
     with suppress(UnicodeDecodeError):
-        everything += _list_text_escapes(unit.decode())
-    written = [*of_bytes, *(form.encode() for form in everything)]
+        text_escapes += _list_text_escapes(unit.decode())
+    written = [*byte_escapes, *(form.encode() for form in text_escapes)]
     return written + [unit] * (ENCODER_COUNT - len(written))
 
 
@@ -70,18 +70,20 @@ def _list_text_escapes(character: str) -> list[str]:
     short = f"\\{_NAMED[character]}" if character in _NAMED else None
     json = short or (f"\\{character}" if character in '"\\' else "".join(f"\\u{half}" for half in halves))
     json_upper = short or (f"\\{character}" if character in '"\\' else "".join(f"\\u{half}" for half in upper))
-    twice = json.replace("\\", "\\\\").replace('"', '\\"')
-    small = f"\\x{number:02x}" if number < 0x100 else f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}"
+    json_twice = json.replace("\\", "\\\\").replace('"', '\\"')
+    python_escape = (
+        f"\\x{number:02x}" if number < 0x100 else f"\\u{number:04x}" if number < 0x10000 else f"\\U{number:08x}"
+    )
     if character in "\t\n\r\\'\"":
-        small = short or f"\\{character}"
+        python_escape = short or f"\\{character}"
     entity = _ENTITIES.get(character, f"&#{number};")
     apostrophe = character == "'"
     in_html = {**_ENTITIES, '"': "\\&quot;", "'": "&#x27;"}  # of JSON
     return [
         json,
         json_upper,
-        twice,
-        twice.replace("\\", "\\\\").replace('"', '\\"'),
+        json_twice,
+        json_twice.replace("\\", "\\\\").replace('"', '\\"'),
         quote(short or (f"\\{character}" if character in '"\\' else character), safe=""),
         "".join(f"\\u{half}" for half in halves),
         "".join(f"\\u{half.upper()}" for half in halves),
@@ -96,8 +98,8 @@ def _list_text_escapes(character: str) -> list[str]:
         in_html.get(character, json),
         f"\\{number:x} ",  # CSS
         f"\\{number:X} ",
-        small,
-        small[:2] + small[2:].upper(),  # PyYAML
+        python_escape,
+        python_escape[:2] + python_escape[2:].upper(),  # PyYAML
         "".join(f"%u{half.upper()}" for half in halves) if number > 255 else f"%{number:02X}",  # ECMA-262, B.2.1.1
         entity,
         "&#x27;" if apostrophe else entity,  # Python

@@ -223,23 +223,23 @@ def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:
 
 def _matches(wanted: tuple[re.Pattern[bytes] | None, ...], parts: list[bytes]) -> bool:
     """Match greedily, backtracking only to the last ``**``, as in shell wildcard matching."""
-    at = given = 0
+    at = part_index = 0
     star = resume = -1
-    while given < len(parts):
+    while part_index < len(parts):
         if at < len(wanted):
             expression = wanted[at]
             if expression is None:
                 if at == len(wanted) - 1:
                     return True  # it stands for all that is left, which is at least one part
-                star, resume = at, given
+                star, resume = at, part_index
                 at += 1
                 continue
-            if expression.fullmatch(parts[given]) is not None:
+            if expression.fullmatch(parts[part_index]) is not None:
                 at += 1
-                given += 1
+                part_index += 1
                 continue
         if star < 0:
             return False
         resume += 1
-        at, given = star + 1, resume
+        at, part_index = star + 1, resume
     return at == len(wanted)

@@ -71,11 +71,11 @@ def find_logins(text: str) -> list[FoundLogin]:
 
 def list_contained_secrets(text: str) -> list[Login]:
     """The parts of a value that other texts may hold: itself, the logins in it, and the secrets in it."""
-    every = find_secret_parts(text, public=True)
-    found = _group_logins(every)
-    known = {access.login.password for access in found}
-    others = [Login(None, part.text) for part in every if part.is_secret and part.text not in known]
-    return [Login(None, _strip_newline(text)), *(access.login for access in found), *others]
+    parts = find_secret_parts(text, public=True)
+    found = _group_logins(parts)
+    known = {found_login.login.password for found_login in found}
+    others = [Login(None, part.text) for part in parts if part.is_secret and part.text not in known]
+    return [Login(None, _strip_newline(text)), *(found_login.login for found_login in found), *others]
 
 
 def contains_secret(text: str, secrets: Collection[Login]) -> bool:
@@ -87,12 +87,12 @@ def contains_secret(text: str, secrets: Collection[Login]) -> bool:
     passwords = {secret.password for secret in secrets}
     if _strip_newline(text) in passwords:
         return True
-    every = find_secret_parts(text, public=True)
-    found = _group_logins(every)
-    if any(access.has(secret) for access in found for secret in secrets):
+    parts = find_secret_parts(text, public=True)
+    found = _group_logins(parts)
+    if any(found_login.has(secret) for found_login in found for secret in secrets):
         return True
-    others = {access.name for access in found}  # of another user, with the same password
-    return any(part.is_secret and part.text in passwords and part.name not in others for part in every)
+    others = {found_login.name for found_login in found}  # of another user, with the same password
+    return any(part.is_secret and part.text in passwords and part.name not in others for part in parts)
 
 
 def apply_secret_change(text: str, old: str, new: str) -> str | None:
@@ -106,38 +106,38 @@ def apply_secret_change(text: str, old: str, new: str) -> str | None:
     """
     if text == old:
         return new
-    after, body = text, _strip_newline(text)
-    for before, then in _pair_changes(old, new):
+    updated, body = text, _strip_newline(text)
+    for before, replacement in _pair_changes(old, new):
         if body == before.password:
-            return then.password + text[len(body) :]
+            return replacement.password + text[len(body) :]
         if before.user is not None and text == before.user:
-            return then.user
-        after = replace_login(after, before, then)
-    return None if after == text else after
+            return replacement.user
+        updated = replace_login(updated, before, replacement)
+    return None if updated == text else updated
 
 
-def replace_login(text: str, before: Login, then: Login) -> str:
+def replace_login(text: str, before: Login, replacement: Login) -> str:
     """Replace a login wherever the text has it, and also its password where that occurs alone.
 
     Raises:
         ArgumentValueError: a place cannot hold the new one.
     """
-    user = None if then.user == before.user else then.user
+    user = None if replacement.user == before.user else replacement.user
     while True:
-        every = find_secret_parts(text, public=True)
-        found = _group_logins(every)
-        access = next((each for each in found if each.has(before) and not each.has(then)), None)
-        if access is None:
+        parts = find_secret_parts(text, public=True)
+        found = _group_logins(parts)
+        found_login = next((each for each in found if each.has(before) and not each.has(replacement)), None)
+        if found_login is None:
             break
-        text = access.put(Login(user, then.password))
-    others = {access.name for access in found}
-    while before.password != then.password:
-        alone = (part for part in every if part.is_secret and part.text == before.password and part.name not in others)
+        text = found_login.put(Login(user, replacement.password))
+    others = {found_login.name for found_login in found}
+    while before.password != replacement.password:
+        alone = (part for part in parts if part.is_secret and part.text == before.password and part.name not in others)
         part = next(alone, None)
         if part is None:
             break
-        text = part.put(then.password)
-        every = find_secret_parts(text, public=True)
+        text = part.put(replacement.password)
+        parts = find_secret_parts(text, public=True)
     return text
 
 
@@ -145,7 +145,7 @@ def _pair_changes(old: str, new: str) -> list[tuple[Login, Login]]:
     """The secrets within a value, each with its replacement; or else the value itself with the new one."""
     first, last = list_contained_secrets(old), list_contained_secrets(new)
     within = list(zip(first[1:], last[1:], strict=False)) if len(first) == len(last) else []
-    return [(before, then) for before, then in within if before != then] or [(first[0], last[0])]
+    return [(before, replacement) for before, replacement in within if before != replacement] or [(first[0], last[0])]
 
 
 def _strip_newline(text: str) -> str:
@@ -153,21 +153,21 @@ def _strip_newline(text: str) -> str:
     return text.rstrip("\r\n")
 
 
-def _group_logins(every: SecretParts, text: str = "") -> list[FoundLogin]:
+def _group_logins(parts: SecretParts, text: str = "") -> list[FoundLogin]:
     """Group the parts of a text into logins.
 
     Args:
         text: the text itself, if the logins' TLS options are needed.
     """
-    members = [*((part.name, part.text) for part in every), *_read_json_switches(text)] if text else []
+    members = [*((part.name, part.text) for part in parts), *_read_json_switches(text)] if text else []
     if not _SERVICE.search(text):  # in a document, the word means something else
         members = [member for member in members if member[0].rpartition(".")[2] != "service"]
     groups: dict[tuple[str, str], dict[str, SecretPart]] = {}
-    for part in every:
+    for part in parts:
         last = _LAST.fullmatch(part.name)
         field = None if last is None else _FIELD.fullmatch(_SEPARATORS.sub("", last["name"]).lower())
         # within a text that is certain, a password may look like a login
-        if last is not None and field is not None and (part.is_certain or not every.is_certain):
+        if last is not None and field is not None and (part.is_certain or not parts.is_certain):
             groups.setdefault((last["parent"], field["of"]), {}).setdefault(str(field.lastgroup), part)
     found = []
     for (parent, prefix), fields in groups.items():
@@ -238,5 +238,7 @@ def _put(password: SecretPart, user: SecretPart | None, login: Login) -> str:
     text = password.put(login.password)
     if login.user is None or user is None or user.text == login.user:
         return text
-    again = (part for part in find_secret_parts(text, public=True) if (part.name, part.text) == (user.name, user.text))
-    return next(again).put(login.user)
+    user_parts = (
+        part for part in find_secret_parts(text, public=True) if (part.name, part.text) == (user.name, user.text)
+    )
+    return next(user_parts).put(login.user)

@@ -100,12 +100,12 @@ class MaskedForm(NamedTuple):
         """The number of secret bytes from a position to the end of the data, if the form may begin there."""
         size = len(data) - at
         if self.manner is MatchMode.EXACT:
-            is_begun = size < len(self.text) + self.is_word and self.text.startswith(data[at:])
-            return size - self.public if is_begun else None
-        compared = make_matcher(self.text, self.manner)
-        if compared.match_forward(data, at, 0) is not None or compared.partial_length is None:
+            is_prefix = size < len(self.text) + self.is_word and self.text.startswith(data[at:])
+            return size - self.public if is_prefix else None
+        matcher = make_matcher(self.text, self.manner)
+        if matcher.match_forward(data, at, 0) is not None or matcher.partial_length is None:
             return None
-        return size if self.manner in BASES else compared.partial_length - self.public
+        return size if self.manner in BASES else matcher.partial_length - self.public
 
 
 def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
@@ -115,8 +115,8 @@ def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     programs print them among their settings.
     """
     found: dict[tuple[bytes, MatchMode, bytes], MaskedForm] = {}
-    within = [(name, part) for name, value in values.items() for part in _parts(name, value)]
-    for name, value in (*values.items(), *within):
+    parts = [(name, part) for name, value in values.items() for part in _parts(name, value)]
+    for name, value in (*values.items(), *parts):
         if len(value.strip()) >= MIN_MASKED_LENGTH:
             for each in _forms(name, value):
                 found.setdefault((each.text, each.manner, each.separator), each)
@@ -131,14 +131,14 @@ def _parts(name: str, value: bytes) -> Iterator[bytes]:
 
 
 def _forms(name: str, value: bytes) -> Iterator[MaskedForm]:
-    for kind, text, manner, separator in iter_forms(value):
+    for kind, text, mode, separator in iter_forms(value):
         if kind == LINE:
             continue  # see below
         if kind == "utf-16":
             yield from _list_utf_16_forms(name, value)
-        elif manner is not MatchMode.TEXT:
-            if len(text) >= (_MIN_SUBSTRING_LENGTH if manner not in BASES else MIN_MASKED_LENGTH):
-                yield MaskedForm(text, name, 0, False, manner, separator)
+        elif mode is not MatchMode.TEXT:
+            if len(text) >= (_MIN_SUBSTRING_LENGTH if mode not in BASES else MIN_MASKED_LENGTH):
+                yield MaskedForm(text, name, 0, False, mode, separator)
         elif len(text) >= _MIN_SUBSTRING_LENGTH:
             yield _text(name, text)
             for line in text.splitlines():

@@ -73,11 +73,11 @@ class PurePythonFinder:
         lower = data.lower()
         found = []
         for number, text, either_case in (*self._within(lower), *self._short):
-            where = lower if either_case else data
-            at = where.find(text)
+            haystack = lower if either_case else data
+            at = haystack.find(text)
             while at >= 0:
                 found.append((number, at + len(text)))
-                at = where.find(text, at + 1)
+                at = haystack.find(text, at + 1)
         for number, text, expression in self._expressions:
             if text in data:
                 found += [(number, match.end(1)) for match in expression.finditer(data)]
@@ -163,16 +163,16 @@ class _Span(NamedTuple):
         return -self.minus_end
 
 
-def _add(same: list[MaskedForm], each: MaskedForm) -> None:
+def _add(forms: list[MaskedForm], form: MaskedForm) -> None:
     """For each prefix of one to three bytes, keep the most revealing whole-word form and other form.
 
     Each piece of a stream ends with such a beginning, and a thousand forms may have it.
     """
-    if same and not (each.is_word or same[0].is_word or same[0].public):
+    if forms and not (form.is_word or forms[0].is_word or forms[0].public):
         return  # the usual case: nothing shows more than the first
-    other = next((known for known in same if known.is_word == each.is_word), None)
-    if other is None or other.public > each.public:
-        same[:] = [*(known for known in same if known is not other), each]
+    other = next((known for known in forms if known.is_word == form.is_word), None)
+    if other is None or other.public > form.public:
+        forms[:] = [*(known for known in forms if known is not other), form]
 
 
 def _is_whole_word(data: bytes, before: bytes, begin: int, end: int, *, ended: bool) -> bool:
@@ -245,32 +245,32 @@ class Masker:
         """Take in the next bytes, and return everything that can be written now."""
         data = self._held + chunk if self._held else chunk
         visible = self._find_visible(data)
-        upto = next((at for at, _, _ in self._beginnings(data, visible)), len(data))
-        last = data[upto - 1 : upto] if upto else b""
+        stop = next((at for at, _, _ in self._beginnings(data, visible)), len(data))
+        last = data[stop - 1 : stop] if stop else b""
         if visible is not None:
-            upto, last = visible.split_at(upto)
-        written = self._write(data, self._spans(data, visible), upto)
-        if upto:
-            self._before, self._visible_before = data[upto - 1 : upto], last or self._visible_before
-        self._held = data[upto:]
-        self._written = max(0, self._written - upto)
-        self._masked = max(0, self._masked - upto)
-        return written
+            stop, last = visible.split_at(stop)
+        output = self._write(data, self._spans(data, visible), stop)
+        if stop:
+            self._before, self._visible_before = data[stop - 1 : stop], last or self._visible_before
+        self._held = data[stop:]
+        self._written = max(0, self._written - stop)
+        self._masked = max(0, self._masked - stop)
+        return output
 
     def pause(self) -> list[OutputChunk]:
         """Return everything that can be written although more may come (rule 3)."""
         data = self._held
         visible = self._find_visible(data)
-        upto = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= MIN_MASKED_LENGTH), len(data))
-        return self._write(data, self._spans(data, visible), upto)
+        stop = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= MIN_MASKED_LENGTH), len(data))
+        return self._write(data, self._spans(data, visible), stop)
 
     def end(self) -> list[OutputChunk]:
         """Flush the held bytes at the end of the stream."""
         data = self._held
         visible = self._find_visible(data)
         spans = self._spans(data, visible, ended=True)
-        begun = self._beginnings(data, visible)
-        spans += [_Span(at, -len(data), name) for at, secret, name in begun if secret >= MIN_MASKED_LENGTH]
+        beginnings = self._beginnings(data, visible)
+        spans += [_Span(at, -len(data), name) for at, secret, name in beginnings if secret >= MIN_MASKED_LENGTH]
         written = self._write(data, sorted(spans), len(data))
         self._held, self._written, self._masked = b"", 0, 0
         return written
@@ -282,13 +282,13 @@ class Masker:
         self._written = self._masked = 0
         return written
 
-    def _write(self, data: bytes, spans: Sequence[_Span], upto: int) -> list[OutputChunk]:
+    def _write(self, data: bytes, spans: Sequence[_Span], stop: int) -> list[OutputChunk]:
         """Bytes and masks up to a position, from where the last call has stopped."""
         out: list[OutputChunk] = []
         view = memoryview(data)  # a copy of a megabyte takes a quarter as long as searching it
         at, masked = self._written, self._masked
         for span in spans:
-            if span.begin >= upto:
+            if span.begin >= stop:
                 break
             if span.begin >= masked:
                 if span.begin > at:
@@ -302,9 +302,9 @@ class Masker:
                 out += _STYLE.findall(data, max(at, span.begin), span.end)
             masked = max(masked, span.end)
             at = max(at, masked)
-        if at < upto:
-            out.append(view[at:upto])
-            at = upto
+        if at < stop:
+            out.append(view[at:stop])
+            at = stop
         self._written, self._masked = at, masked
         return out
 
@@ -351,13 +351,13 @@ class Masker:
             far = {begin + end - HEAD for _, end in self._find_far(data[begin : near + HEAD - 1])}
             places = sorted(far) + places
         for at in places:
-            here: tuple[int, int, str] | None = None
+            best: tuple[int, int, str] | None = None
             for form in self._by_head.get(data[at : at + HEAD], ()):
                 size = len(data) - at
-                secret = form.match_partial(data, at) if size >= HEAD else size - form.public
-                if secret is None or (form.is_word and not _begins_word(data, before, at)):
+                secret_bytes = form.match_partial(data, at) if size >= HEAD else size - form.public
+                if secret_bytes is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
-                if here is None or secret > here[1]:
-                    here = at, secret, form.name
-            if here is not None:
-                yield here
+                if best is None or secret_bytes > best[1]:
+                    best = at, secret_bytes, form.name
+            if best is not None:
+                yield best

@@ -83,8 +83,8 @@ def parse_members(text: str) -> ValueMembers | None:
         return None
     for read, is_certain in _list_readers(document):
         with suppress(CorruptError, ArgumentValueError, UnavailableError):
-            if founds := read(document):
-                return ValueMembers(founds, is_certain, partial(_put, body, text[len(body) :], read))
+            if found_values := read(document):
+                return ValueMembers(found_values, is_certain, partial(_put, body, text[len(body) :], read))
     return None
 
 
@@ -96,11 +96,11 @@ def _put(text: str, tail: str, read: MemberReader, found: FoundValue, value: str
     """
     raw = text.encode()
     expected = {**_values(read, raw), found.key: value}
-    alike = found._replace(
+    same_quotes = found._replace(
         places=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in found.places)
     )
-    for way in (alike, found):
-        changed = rewrite_values(raw, [(way, value)])
+    for candidate in (same_quotes, found):
+        changed = rewrite_values(raw, [(candidate, value)])
         with suppress(CorruptError):
             if _values(read, changed) == expected:
                 return changed.decode() + tail
@@ -135,15 +135,15 @@ def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
     if _JSON_ASSIGNMENT.fullmatch(text):
         yield _make_format_reader("dotenv"), True
     is_short = len(text) <= connections.MAX_LENGTH
-    for form in connections.CERTAIN_PARSERS if is_short else ():
-        yield _make_numbering_reader(form), True
+    for parser in connections.CERTAIN_PARSERS if is_short else ():
+        yield _make_numbering_reader(parser), True
     line = None if is_document else _LINE.match(text)
     if line is not None and (
         line["name"] is None or classify_name(line["name"], text[line.end() :]) or _URL_START.match(text, line.end())
     ):
         yield _make_format_reader(_detect_format_name(text)), True
-    for form in connections.LIKELY_PARSERS if is_short else ():
-        yield _make_numbering_reader(form), False
+    for parser in connections.LIKELY_PARSERS if is_short else ():
+        yield _make_numbering_reader(parser), False
     if is_document:
         yield _make_numbering_reader(_read_pass_entry), True
         yield _make_numbering_reader(_two_lines), False
@@ -163,17 +163,17 @@ def _make_format_reader(name: str | None) -> MemberReader:
     return read
 
 
-def _make_numbering_reader(form: Callable[[Document], Iterator[FoundValue]]) -> MemberReader:
+def _make_numbering_reader(parser: Callable[[Document], Iterator[FoundValue]]) -> MemberReader:
     """Wrap a parser so that repeated keys get a number and stay unique."""
 
     def read(document: Document) -> list[FoundValue]:
         seen: Counter[str] = Counter()
-        every = []
-        for found in form(document):
+        members = []
+        for found in parser(document):
             seen[found.key] += 1
             number = seen[found.key]
-            every.append(found if number == 1 else found._replace(key=f"{found.key}-{number}"))
-        return every
+            members.append(found if number == 1 else found._replace(key=f"{found.key}-{number}"))
+        return members
 
     return read
 

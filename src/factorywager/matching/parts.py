@@ -83,8 +83,8 @@ def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
     found = SecretParts()
     if may_have_parts(text):
         found.is_complete = is_small(text)
-        every, certain = _find_nested(text, _MAX_DEPTH, public)
-        found += every
+        parts, certain = _find_nested(text, _MAX_DEPTH, public)
+        found += parts
         found.is_certain = certain
     return found
 
@@ -103,17 +103,19 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
     """The secrets within a text, and whether it almost certainly has parts."""
     from .members import parse_members
 
-    whole = parse_members(text) if is_small(text) else None
-    if whole is None:
+    members = parse_members(text) if is_small(text) else None
+    if members is None:
         return [], False
     # within a password that has a colon there is no other one
-    depth = depth - 1 if whole.is_certain or not whole.founds[0].key else 0
+    depth = depth - 1 if members.is_certain or not members.founds[0].key else 0
     found = [
-        part for member in whole.founds for part in _find_in_member(member, partial(whole.put, member), depth, public)
+        part
+        for member in members.founds
+        for part in _find_in_member(member, partial(members.put, member), depth, public)
     ]
-    if not whole.is_certain:
+    if not members.is_certain:
         found = [part._replace(is_certain=False) for part in found]
-    return found, whole.is_certain
+    return found, members.is_certain
 
 
 def _find_in_member(found: FoundValue, put: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
@@ -124,17 +126,19 @@ def _find_in_member(found: FoundValue, put: Callable[[str], str], depth: int, pu
     is_secret = _is_secret(found)
     is_nested = depth and may_have_parts(found.value) and not _is_address(found)
     inner, is_certain = _find_nested(found.value, depth, public) if is_nested else ([], False)
-    tells_all = bool(inner) and is_certain
-    if not (is_secret or tells_all or public):
+    is_fully_parsed = bool(inner) and is_certain
+    if not (is_secret or is_fully_parsed or public):
         return
     from ..formats.names import make_display_key
 
     name = make_display_key(found.key)
     for part in inner:
-        within = ".".join(filter(None, (name, part.name)))
-        counts = part.is_secret and (is_secret or tells_all)
-        yield SecretPart(within, part.text, begin, end, partial(_put_within, put, part), counts, part.is_certain)
-    if not tells_all:
+        full_name = ".".join(filter(None, (name, part.name)))
+        is_part_secret = part.is_secret and (is_secret or is_fully_parsed)
+        yield SecretPart(
+            full_name, part.text, begin, end, partial(_put_within, put, part), is_part_secret, part.is_certain
+        )
+    if not is_fully_parsed:
         yield SecretPart(name, found.value, begin, end, put, is_secret)
     elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
         yield SecretPart(name, found.value, begin, end, put, False)
@@ -152,10 +156,12 @@ def _is_secret(found: FoundValue) -> bool:
     text = found.value.strip()
     if text.lower() in _SWITCHES:
         return False
-    says = classify_name(found.beside or found.key, text)
-    if found.secret is not None and not (found.secret and says is False and _IN_KUBERNETES.fullmatch(found.key)):
+    name_verdict = classify_name(found.beside or found.key, text)
+    if found.secret is not None and not (
+        found.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(found.key)
+    ):
         return found.secret
-    if says:
+    if name_verdict:
         from ..detection.indirect_values import describe_indirect_value
 
         return not is_setting(text) and describe_indirect_value(text) is None
@@ -166,5 +172,5 @@ def _is_secret(found: FoundValue) -> bool:
     from .connections import is_key
 
     return identify_token(text) is not None or (
-        says is None and (is_key(text) or classify_value(text) >= Appearance.PASSWORD)
+        name_verdict is None and (is_key(text) or classify_value(text) >= Appearance.PASSWORD)
     )

@@ -36,13 +36,13 @@ _tested = False  # whether the engine of this process passed
 
 def compile_patterns(
     expressions: Sequence[str],
-    in_either_case: Sequence[bool] | None = None,
+    ignores_case: Sequence[bool] | None = None,
     examples: Mapping[int, bytes] | None = None,
 ) -> Any:
     """The engine, ready for these expressions; it reports each by its index.
 
     Args:
-        in_either_case: for each expression, whether it ignores case; without this, none does.
+        ignores_case: for each expression, whether it ignores case; without this, none does.
         examples: texts that end with a match, by the index of the expression.  A literal is an example itself.
 
     Raises:
@@ -53,14 +53,14 @@ def compile_patterns(
     except ImportError:
         raise UnavailableError("scanning requires the hyperscan package", hint=format_extra_hint("scan")) from None
     _self_test(hyperscan)
-    database = _database(hyperscan, expressions, in_either_case or [False] * len(expressions))
+    database = _database(hyperscan, expressions, ignores_case or [False] * len(expressions))
     _check(hyperscan, database, {**_literals(expressions), **(examples or {})})
     return database
 
 
-def _database(hyperscan: Any, expressions: Sequence[str], in_either_case: Sequence[bool]) -> Any:
+def _database(hyperscan: Any, expressions: Sequence[str], ignores_case: Sequence[bool]) -> Any:
     database = hyperscan.Database(mode=hyperscan.HS_MODE_BLOCK)
-    flags = [hyperscan.HS_FLAG_CASELESS if either else 0 for either in in_either_case]
+    flags = [hyperscan.HS_FLAG_CASELESS if either else 0 for either in ignores_case]
     database.compile(expressions=expressions, ids=list(range(len(expressions))), flags=flags)
     return database
 
@@ -71,8 +71,8 @@ def _self_test(hyperscan: Any) -> None:
     if _tested:
         return
     for size in _SIZES:
-        expressions, in_either_case, text, expected = _sample(size)
-        database = _database(hyperscan, expressions, in_either_case)
+        expressions, ignores_case, text, expected = _sample(size)
+        database = _database(hyperscan, expressions, ignores_case)
         if _find_matches(database, text) != expected:
             raise _self_test_error(hyperscan)
     _tested = True
@@ -80,15 +80,15 @@ def _self_test(hyperscan: Any) -> None:
 
 def _sample(size: int) -> tuple[list[str], list[bool], bytes, set[tuple[int, int]]]:
     """Different expressions, a text with a match of each, and where each one ends there."""
-    expressions, in_either_case, parts, expected = [], [], [], set()
+    expressions, ignores_case, parts, expected = [], [], [], set()
     for number in range(size):
         expression, either_case, match = _ALTERNATIVE if number == len(_KINDS) else _KINDS[number % len(_KINDS)]
         mark = b"<%d>" % number  # distinguishes it from the others of its kind
         expressions.append(expression + "".join(f"\\x{byte:02x}" for byte in mark))
-        in_either_case.append(either_case)
+        ignores_case.append(either_case)
         parts.append((b" " * (number % 7) + match + mark).ljust(_WIDTH, b"."))
         expected.add((number, number * _WIDTH + number % 7 + len(match) + len(mark)))
-    return expressions, in_either_case, b"".join(parts), expected
+    return expressions, ignores_case, b"".join(parts), expected
 
 
 def _literals(expressions: Sequence[str]) -> dict[int, bytes]:

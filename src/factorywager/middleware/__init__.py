@@ -44,7 +44,7 @@ class BaseOperations:
 
     Args:
         store: the store, or the choice of one.
-        links: the chain that every operation passes on its way there.
+        middleware: the chain that every operation passes on its way there.
         timeout: seconds that each operation may take, all its steps together; ``None`` for ever.
         interactive: whether prompts may be shown.
         strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
@@ -60,7 +60,7 @@ class BaseOperations:
     def __init__(
         self,
         store: Store | StoreChoice,
-        links: MiddlewareStack,
+        middleware: MiddlewareStack,
         *,
         timeout: float | None,
         interactive: bool,
@@ -77,7 +77,7 @@ class BaseOperations:
         self.uses_stored_form = False
         self.protects: bool | None = None
         self.written: dict[Ref, tuple[int, int]] = {}
-        self._links = links
+        self._links = middleware
         self._for_text = False
         self._is_first_use = True
 
@@ -149,8 +149,8 @@ class BaseOperations:
 
     def delete(self, ref: Ref, *, for_good: bool = False) -> Flow[bool]:
         """Delete a secret. ``for_good`` also purges what the store keeps of deleted secrets."""
-        act = verbs.entries.purge if for_good else verbs.entries.delete
-        return self._run_operation(Verb.DELETE, ref.service, (ref.name,), act, ref)
+        action = verbs.entries.purge if for_good else verbs.entries.delete
+        return self._run_operation(Verb.DELETE, ref.service, (ref.name,), action, ref)
 
     def exists(self, ref: Ref) -> Flow[bool]:
         return self._run_operation(Verb.EXISTS, ref.service, (ref.name,), verbs.entries.exists, ref)
@@ -190,8 +190,8 @@ class BaseOperations:
 
     def get_or_create(self, ref: Ref, make: Callable[[], Secret | Request[Secret]]) -> Flow[Secret]:
         """The entry's value, made and stored first if there is none; all callers get the one that is stored."""
-        act = verbs.making.get_or_create
-        return self._run_operation(Verb.GET_OR_CREATE, ref.service, (ref.name,), act, ref, make, self)
+        action = verbs.making.get_or_create
+        return self._run_operation(Verb.GET_OR_CREATE, ref.service, (ref.name,), action, ref, make, self)
 
     # --- several ------------------------------------------------------------------------------
 
@@ -373,7 +373,7 @@ class BaseOperations:
         verb: Verb,
         service: str | None,
         names: tuple[str, ...],
-        act: Callable[[Store, Terms, *Ts], Flow[T]],
+        action: Callable[[Store, Terms, *Ts], Flow[T]],
         *args: *Ts,
     ) -> Flow[T]:
         """Run an operation through the middleware and then ``act(store, terms, *args)``.
@@ -385,15 +385,15 @@ class BaseOperations:
         operation = Operation(verb, service, names, self.caller)
         unlocker = None if self.uses_stored_form else self.unlocker
         context = OperationContext(
-            self.store, self.timeout, self.interactive, act is _return_cached, self._for_text, unlocker
+            self.store, self.timeout, self.interactive, action is _return_cached, self._for_text, unlocker
         )
         try:
-            result = yield from self._links.flow(operation, context, act, args)
-        except (StoreError, ImportError, OSError) as raised:
-            error = understood(raised)
+            result = yield from self._links.flow(operation, context, action, args)
+        except (StoreError, ImportError, OSError) as original:
+            error = understood(original)
             if isinstance(error, StoreError):
                 operation.explain(error, context.store)
-            if error is raised:
+            if error is original:
                 raise
             raise error from None
         if verb.writes and not self.caller.rehearsing:

@@ -38,10 +38,10 @@ def check_best_practices(ref: Ref, value: Secret, strict: bool | None) -> None:
     Raises:
         ArgumentValueError: there is a violation, and ``strict`` is true.
     """
-    for sentence in list_violations(ref, value) if strict is not None else ():
+    for message in list_violations(ref, value) if strict is not None else ():
         if strict:
-            raise ArgumentValueError(sentence, hint="strict mode is on, so nothing was stored")
-        warn(sentence, BestPracticeWarning)
+            raise ArgumentValueError(message, hint="strict mode is on, so nothing was stored")
+        warn(message, BestPracticeWarning)
 
 
 def list_violations(ref: Ref, value: Secret) -> Iterator[str]:

@@ -67,8 +67,8 @@ class _Entry:
 
     __slots__ = ("count", "gone", "place", "text", "until")
 
-    def __init__(self, place: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
-        self.place = place
+    def __init__(self, region: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
+        self.place = region
         self.text = text
         self.until = until
         self.count = counter.add
@@ -178,11 +178,11 @@ class Cache:
     def take_snapshot(self, store: Store, terms: Terms) -> Flow[CacheSnapshot]:
         """Note the state before the store is read: what is read is kept if nothing changes from here on."""
         stamps = self._stamps
-        if (stamps is None or stamps.stamp is None) and (follow := _get_stamps_function(store)) is not None:
+        if (stamps is None or stamps.stamp is None) and (start_stamps := _get_stamps_function(store)) is not None:
             yield self._starting.acquire(terms.deadline)  # once, not once for each of the first readers
             try:
                 if self._stamps is stamps:
-                    self._stamps = yield from follow(terms)
+                    self._stamps = yield from start_stamps(terms)
                     if stamps is not None:
                         stamps.close()
             finally:
@@ -203,14 +203,14 @@ class Cache:
         stamps, self._stamps = self._stamps, None
         if stamps is not None:
             stamps.close()
-        alarm, self._alarm = self._alarm, None
-        if alarm is not None:
-            alarm.cancel()
+        timer, self._alarm = self._alarm, None
+        if timer is not None:
+            timer.cancel()
 
     def __del__(self) -> None:
-        alarm = self.__dict__.get("_alarm")
-        if alarm is not None:
-            alarm.cancel()  # else its thread would wait for as long as values are kept
+        timer = self.__dict__.get("_alarm")
+        if timer is not None:
+            timer.cancel()  # else its thread would wait for as long as values are kept
 
     def put(self, ref: Ref, secret: Secret, snapshot: CacheSnapshot) -> None:
         """Cache a value that was read after ``snapshot``, unless something has changed since.
@@ -236,13 +236,13 @@ class Cache:
             if known or stale or snapshot.number < self._not_before.get(ref, 0):
                 self._not_before[ref] = next(self._numbers)
                 return
-            place = self._arena.put(view)
-            if place is None:  # full: begin anew, with this one
+            region = self._arena.put(view)
+            if region is None:  # full: begin anew, with this one
                 self._empty()
-                place = self._arena.put(view)
-            assert place is not None
+                region = self._arena.put(view)
+            assert region is not None
             counter = self._counters.setdefault(ref, _ReadCounter())
-            self._entries[ref] = _Entry(place, self._arena.reader(place), now + seconds, counter)
+            self._entries[ref] = _Entry(region, self._arena.reader(region), now + seconds, counter)
             self._schedule_expiry()
 
     def _invalidate_if_changed(self, stamp: Stamp | None) -> Stamp | None:

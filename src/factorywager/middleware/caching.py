@@ -58,8 +58,8 @@ class CacheMiddleware:
         found = yield from call_next()
         service = operation.service
         if found is not None and service is not None:
-            several = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
-            for name, value in several.items():
+            values = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
+            for name, value in values.items():
                 if not is_protected(value):  # the shortcut would return its stored form
                     self._cache.put(Ref(service, name), value, snapshot)
         return found
@@ -70,57 +70,61 @@ WrapCachedValue: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
 
 
 def make_cached_get(
-    slow: Callable[..., Any], cache: Cache, bound: str | None, missing: object, wrap: WrapCachedValue | None
+    uncached: Callable[..., Any],
+    cache: Cache,
+    default_service: str | None,
+    missing: object,
+    wrap: WrapCachedValue | None,
 ) -> Callable[..., Any]:
     """Wrap ``get`` with a cache lookup.
 
     Args:
-        slow: the verb itself.
-        bound: the facade's own service.
+        uncached: the verb itself.
+        default_service: the facade's own service.
         missing: stands for an argument that was not given.
         wrap: ``None`` if the facade returns the value as it is, which is the fastest.
     """
-    look = cache.lookup
+    lookup = cache.lookup
 
-    @wraps(slow)
+    @wraps(uncached)
     def get(service: Any = missing, name: Any = missing) -> Any:
         try:
-            value = look((service, name) if name is not missing else (bound, service))
+            value = lookup((service, name) if name is not missing else (default_service, service))
         except TypeError:  # a mapping of options is not a key
             value = None
-        return slow(service, name) if value is None else value
+        return uncached(service, name) if value is None else value
 
     if wrap is None:
         return get
 
-    @wraps(slow)
-    def get_and_give(service: Any = missing, name: Any = missing) -> Any:
-        key = (service, name) if name is not missing else (bound, service)
+    @wraps(uncached)
+    def get_wrapped(service: Any = missing, name: Any = missing) -> Any:
+        key = (service, name) if name is not missing else (default_service, service)
         try:
-            value = look(key)
+            value = lookup(key)
         except TypeError:
             value = None
-        return slow(service, name) if value is None else wrap(str(key[0]), (key[1],), value)
+        return uncached(service, name) if value is None else wrap(str(key[0]), (key[1],), value)
 
-    return get_and_give
+    return get_wrapped
 
 
 def make_cached_get_many(
-    slow: Callable[..., Any], cache: Cache, bound: str | None, wrap: WrapCachedValue | None
+    uncached: Callable[..., Any], cache: Cache, default_service: str | None, wrap: WrapCachedValue | None
 ) -> Callable[..., Any]:
     """Wrap ``get_many`` with a cache lookup that must find all names. See `make_cached_get`."""
-    look_all = cache.lookup_all
+    lookup_all = cache.lookup_all
 
-    @wraps(slow)
+    @wraps(uncached)
     def get_many(service: Any = None, names: Any = None) -> Any:
         if names and isinstance(names, (list, tuple)):
-            owner = bound if service is None else service
+            owner = default_service if service is None else service
             try:
-                found = look_all(owner, names)
+                found = lookup_all(owner, names)
             except TypeError:  # what is not a key is not a name either, and `slow` raises that
                 found = None
             if found is not None:
                 return found if wrap is None else wrap(str(owner), tuple(names), found)
-        return slow(service, names)
+        return uncached(service, names)
 
     return get_many

@@ -141,10 +141,10 @@ class Middleware(Protocol):
 class MiddlewareStack:
     """An ordered list of middleware, outermost first."""
 
-    def __init__(self, links: Sequence[Middleware]) -> None:
-        self._links = links
+    def __init__(self, layers: Sequence[Middleware]) -> None:
+        self._links = layers
         self._by_verb: dict[Verb, tuple[Middleware, ...]] = {}
-        self.every_read = any(middleware.every_read for middleware in links)
+        self.every_read = any(middleware.every_read for middleware in layers)
 
     def replacing(self, old: Middleware, new: Middleware) -> MiddlewareStack:
         """Return a copy with one middleware replaced."""
@@ -157,39 +157,41 @@ class MiddlewareStack:
                 middleware.close()
 
     def flow(
-        self, operation: Operation, context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]
+        self, operation: Operation, context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]
     ) -> Flow[T]:
         """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
-        links = self._by_verb.get(operation.verb)
-        if links is None:
-            links = self._select_for_verb(operation.verb)
-        if not links:
-            return _call_store(context, act, args)
-        call_next: CallNext = partial(_call_store, context, act, args)
-        for middleware in links:
+        layers = self._by_verb.get(operation.verb)
+        if layers is None:
+            layers = self._select_for_verb(operation.verb)
+        if not layers:
+            return _call_store(context, action, args)
+        call_next: CallNext = partial(_call_store, context, action, args)
+        for middleware in layers:
             call_next = partial(middleware, operation, context, call_next)
         return call_next()
 
     def _select_for_verb(self, verb: Verb) -> tuple[Middleware, ...]:
         """Select and cache the middleware that handles ``verb``, innermost first."""
-        links = tuple(
+        layers = tuple(
             middleware for middleware in reversed(self._links) if middleware.verbs is None or verb in middleware.verbs
         )
-        self._by_verb[verb] = links
-        return links
+        self._by_verb[verb] = layers
+        return layers
 
 
-def _call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     """Call the store, at the end of the stack."""
     store = context.choice.chosen
     return (
-        _choose_and_call_store(context, act, args) if store is None else act(context.view(store), context.terms, *args)
+        _choose_and_call_store(context, action, args)
+        if store is None
+        else action(context.view(store), context.terms, *args)
     )
 
 
-def _choose_and_call_store(context: OperationContext, act: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
+def _choose_and_call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     store = yield from context.choose()
-    return (yield from act(context.view(store), context.terms, *args))
+    return (yield from action(context.view(store), context.terms, *args))
 
 
 class ReservedServiceMiddleware:

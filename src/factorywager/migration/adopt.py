@@ -49,13 +49,13 @@ def choose_entries(
     absent = [name for name in (*names, *writers) if name not in found]
     if absent or not chosen:
         known = sorted({entry.name for entry in available} | {entry.writer for entry in available})
-        near = suggest_name(absent[0], known) if absent and absent[0] not in known else None
+        suggestion = suggest_name(absent[0], known) if absent and absent[0] not in known else None
         listing = "run `fw list --all --all-writers` to see which program wrote each entry"
         raise operations.error(
             NotFoundError,
             f"no entries from other programs {'match ' if absent else 'found'}{', '.join(absent)}; nothing was adopted",
             service,
-            hint=f"did you mean {near}?" if near else listing,
+            hint=f"did you mean {suggestion}?" if suggestion else listing,
         )
     return chosen
 
@@ -86,8 +86,8 @@ def plan_adoptions(
             adoptions.append(Adoption(entry, value, "empty"))
             continue
         stored = yield from operations.get(entry.ref)
-        rival = first.setdefault(entry.ref, value)
-        if rival != value or (stored is not None and stored != value):
+        first_value = first.setdefault(entry.ref, value)
+        if first_value != value or (stored is not None and stored != value):
             state: Literal["new", "unchanged", "conflict"] = "conflict"
         else:
             state = "new" if stored is None else "unchanged"
@@ -126,10 +126,10 @@ def apply_adoptions(
             hint="compare them with `fw list --all --all-writers --show`, then delete the wrong one or choose a "
             "program (writers=NAME)",
         )
-    full = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
-    new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in full if each.state == "new"]
+    adoptable = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
+    new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in adoptable if each.state == "new"]
     yield from require_fit(operations, new, lambda *_: "adopt the remaining entries by name with `fw adopt NAME`")
-    for number, adoption in enumerate(full, 1):
+    for number, adoption in enumerate(adoptable, 1):
         # when the plan was made the entry was absent, or had this value
         ref = adoption.entry.ref
         if operations.unlocker.keys and (yield from operations.find_protected(ref.service, [ref.name])):
@@ -138,16 +138,16 @@ def apply_adoptions(
         else:
             yield from checked.create(operations, ref, adoption.value)
         done[adoption.entry.handle] = (yield from _remove(operations, adoption)) if remove else False
-        progress(Progress("adopting entries", number, len(full)))
+        progress(Progress("adopting entries", number, len(adoptable)))
 
 
 def _remove(operations: Operations, adoption: Adoption) -> Flow[bool]:
     """Remove the original, unless it was changed since: then it is newer than what was adopted."""
-    now = yield from operations.get_foreign(adoption.entry)
-    if now is None:
+    current = yield from operations.get_foreign(adoption.entry)
+    if current is None:
         return False
-    same = now == adoption.value
-    now.wipe()
+    same = current == adoption.value
+    current.wipe()
     if not same:
         raise operations.error(
             ConflictError,
@@ -165,8 +165,8 @@ def _check_text(entry: Foreign, value: Secret) -> None:
         CorruptError: it is not UTF-8 text, or has NUL bytes.
     """
     with value.bytes as view:
-        good = is_utf8(view) and 0 not in view
-    if not good:
+        is_text = is_utf8(view) and 0 not in view
+    if not is_text:
         raise CorruptError(
             f"the value stored by {entry.writer} is not valid text; nothing was adopted",
             hint="skip this entry by listing the others: `fw adopt NAME…`",

@@ -55,9 +55,9 @@ def read_edit_values(records: JournalReader[FileNote], journal: Journal[FileNote
     if raw is None:
         return None
     sizes, _, rest = raw.partition(b"\n")
-    values, at = {}, 0
+    values, offset = {}, 0
     for name, size in json.loads(sizes).items():
-        values[name], at = rest[at : at + size].decode(), at + size
+        values[name], offset = rest[offset : offset + size].decode(), offset + size
     return values
 
 

@@ -40,9 +40,11 @@ class Checkout(NamedTuple):
 
     def find_home(self, service: str) -> str | None:
         """The folder whose project has this service, in any profile."""
-        services = {one.manifest.services[0]: folder for folder, one in self.projects.items() if one is not None}
-        fitting = [each for each in services if f"{service}/".startswith(f"{each}/")]
-        return services[max(fitting, key=len)] if fitting else None
+        services = {
+            project.manifest.services[0]: folder for folder, project in self.projects.items() if project is not None
+        }
+        matching = [each for each in services if f"{service}/".startswith(f"{each}/")]
+        return services[max(matching, key=len)] if matching else None
 
 
 def find_checkout(start: str) -> Checkout:
@@ -50,17 +52,19 @@ def find_checkout(start: str) -> Checkout:
     above = list_search_path(start)
     projects: dict[str, Project | None] = {}
     members: dict[str, str] = {}  # the real path of each; every app's manifest repeats those of the root
-    waiting = [folder for folder in above if _has_manifest(folder)]
-    for folder in waiting:
+    pending = [folder for folder in above if _has_manifest(folder)]
+    for folder in pending:
         if folder not in projects:
             project = projects[folder] = load_project(folder) if _has_manifest(folder) else None
             listed = () if project is None else project.manifest.members
             new = {each: os.path.realpath(each) for each in listed if each not in members}
             members |= new
-            waiting += new.values()
-    home = next((folder for folder in above if folder in projects), start)
+            pending += new.values()
+    nearest = next((folder for folder in above if folder in projects), start)
     return Checkout(
-        home, projects, [*dict.fromkeys([home, *(one for one in members.values() if is_within(one, home))])]
+        nearest,
+        projects,
+        [*dict.fromkeys([nearest, *(member for member in members.values() if is_within(member, nearest))])],
     )
 
 
@@ -114,10 +118,10 @@ def _list_worktrees(top: str) -> Iterator[str]:
             return
         links += [common] if os.path.basename(common) == ".git" else []
         for name in sorted(os.listdir(os.path.join(common, "worktrees"))):
-            own = os.path.join(common, "worktrees", name)
+            admin_dir = os.path.join(common, "worktrees", name)
             with suppress(OSError):
-                raw = drafts.read(os.path.join(own, "gitdir")) or b""
-                links.append(os.path.join(own, os.fsdecode(raw).rstrip("\n")))
+                raw = drafts.read(os.path.join(admin_dir, "gitdir")) or b""
+                links.append(os.path.join(admin_dir, os.fsdecode(raw).rstrip("\n")))
     for each in links:
         worktree = os.path.realpath(os.path.dirname(each))
         if worktree != top and os.path.lexists(os.path.join(worktree, ".git")):

@@ -35,33 +35,33 @@ def find_earlier_entries(
         stored = {info.name for info in (yield from operations.list(service))} if titled else set()
     except (ArgumentValueError, AccessDeniedError):
         return {}
-    free = stored - taken
+    unclaimed = stored - taken
     groups: dict[str, list[str]] = {}
-    for name in sorted(free):
+    for name in sorted(unclaimed):
         groups.setdefault(_strip_numbers(name), []).append(name)
-    former = {
+    old_names = {
         name: [name_for_variable(service, each) for each in (found.short_title, found.key) if each]
         for name, found in titled.items()
         if name not in stored and not is_reference(found.value)
     }
-    stems = {_strip_numbers(each) for names in former.values() for each in names}
+    stems = {_strip_numbers(each) for names in old_names.values() for each in names}
     wanted = [each for stem in stems for each in groups.get(stem, ())]
     if not wanted:
         return {}
-    held = yield from operations.stored().get_readable(service, wanted)
+    stored_values = yield from operations.stored().get_readable(service, wanted)
     earlier: dict[str, str] = {}
-    for name, names in former.items():
+    for name, names in old_names.items():
         value = Secret(titled[name].value.encode(errors="surrogatepass"))
-        similar = (each for own in names for each in (own, *groups.get(_strip_numbers(own), ())))
-        if same := next((each for each in similar if each in free and held.get(each) == value), None):
+        similar = (each for candidate in names for each in (candidate, *groups.get(_strip_numbers(candidate), ())))
+        if same := next((each for each in similar if each in unclaimed and stored_values.get(each) == value), None):
             earlier[name] = same
-            free.remove(same)
-    for secret in held.values():
+            unclaimed.remove(same)
+    for secret in stored_values.values():
         secret.wipe()
-    for name, names in former.items():
-        if name not in earlier and (own := next((each for each in names if each in free), None)):
-            earlier[name] = own
-            free.remove(own)
+    for name, names in old_names.items():
+        if name not in earlier and (candidate := next((each for each in names if each in unclaimed), None)):
+            earlier[name] = candidate
+            unclaimed.remove(candidate)
     return earlier
 
 

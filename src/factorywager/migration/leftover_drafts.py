@@ -38,13 +38,13 @@ def clean_up_drafts(
         new, old = get_draft_pair(journal, number)
         before, after = make_matchers(writer.fingerprints, file)
         if file.begun is not False:
-            waits: bool = yield Work(partial(new.is_pending, after), context.operations.terms().deadline)
-            if waits:
+            is_pending: bool = yield Work(partial(new.is_pending, after), context.operations.terms().deadline)
+            if is_pending:
                 journal = yield from writer.update_item(journal, number, file._replace(begun=False))
         yield context.work(partial(new.recover, before, after))
         yield context.work(partial(old.recover, after, before))
-    for beside in (yield from notes.read_side_files(writer.records, journal)):
-        yield context.work(beside.remove_draft)
+    for side_file in (yield from notes.read_side_files(writer.records, journal)):
+        yield context.work(side_file.remove_draft)
     return journal
 
 
@@ -94,4 +94,4 @@ def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileNot
         with suppress(OSError):
             names = sorted(os.listdir(folder))
             found += [f"{folder}{os.sep}{name}" for name in names if _DRAFT.fullmatch(name)]
-    return [at for at in found if at not in known]
+    return [draft_path for draft_path in found if draft_path not in known]

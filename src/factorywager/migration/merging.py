@@ -50,13 +50,13 @@ def merge_original_lines(
 def _has_all_values(file: FileNote, before: bytes, now: bytes, text: bytes) -> bool:
     """Whether a text has each value that is in the file now, and those of the migration that are not."""
     try:
-        form = registry.by_name(file.format or "")
-        original, present, combined = (
-            form.read_values(each, file.given or "", os.environ) for each in (before, now, text)
+        file_format = registry.by_name(file.format or "")
+        original, current_values, combined = (
+            file_format.read_values(each, file.given or "", os.environ) for each in (before, now, text)
         )
     except FactoryWagerError:
         return False
-    current = {name: value for name, value in present.items() if value and not is_reference(value)}
+    current = {name: value for name, value in current_values.items() if value and not is_reference(value)}
     restored = {each.key: original[each.key] for each in file.entries if each.key in original}
     return {**combined, **restored, **current} == combined
 
@@ -66,11 +66,13 @@ def _recompute_rewrite(
 ) -> FileRewrite | None:
     """The file as the migration changed it; only its fingerprint was kept."""
     try:
-        form = registry.by_name(file.format or "")
-        source = ValueFile(file.given, file.path, form, before, form.read(before, file.given or "", os.environ))
-        founds = source.by_key()
+        file_format = registry.by_name(file.format or "")
+        source = ValueFile(
+            file.given, file.path, file_format, before, file_format.read(before, file.given or "", os.environ)
+        )
+        values_by_key = source.by_key()
         steps = [
-            MigrationStep(source, founds[each.key], each.name, Secret(""), "unchanged", each.hash)
+            MigrationStep(source, values_by_key[each.key], each.name, Secret(""), "unchanged", each.hash)
             for each in file.entries
         ]
         plan = build_plan_from_steps(
@@ -96,7 +98,7 @@ def _list_changed_lines(
             groups[-1][1:] = first + fewer, groups[-1][2] + fewer
         else:
             groups.append([first, first + fewer, fewer])
-    gone = 0
+    removed_count = 0
     for first, last, fewer in groups:
-        yield before[first : last + 1], after[first - gone : last + 1 - gone - fewer]
-        gone += fewer
+        yield before[first : last + 1], after[first - removed_count : last + 1 - removed_count - fewer]
+        removed_count += fewer

@@ -45,7 +45,8 @@ def split_statements(raw: bytes) -> list[DotenvStatement]:
     """A file's statements, without a byte order mark."""
     text = raw.decode("utf-8", "surrogateescape").removeprefix(BOM)
     return [
-        DotenvStatement(one, end, next(iter(index_lines(one).values()), None)) for one, end in _STATEMENT.findall(text)
+        DotenvStatement(body, end, next(iter(index_lines(body).values()), None))
+        for body, end in _STATEMENT.findall(text)
     ]
 
 
@@ -53,21 +54,21 @@ def join_statements(statements: Sequence[DotenvStatement], like: bytes) -> bytes
     """The file of these statements, with the byte order mark and the newlines of ``like``."""
     newline = "\r\n" if b"\r\n" in like else "\n"
     parts = [BOM] if like.startswith(BOM.encode()) else []
-    parts += [one.text + (one.end or newline) for one in statements[:-1]]
-    parts += [one.text + one.end for one in statements[-1:]]
+    parts += [statement.text + (statement.end or newline) for statement in statements[:-1]]
+    parts += [statement.text + statement.end for statement in statements[-1:]]
     return "".join(parts).encode("utf-8", "surrogateescape")
 
 
 def has_stand_ins(statements: Sequence[DotenvStatement]) -> bool:
     """Whether a variable's line is still a comment or reference for a stored value."""
-    assigned = {_get_variable(one) for one in statements if one.has_value}
-    return any(one.line is not None and one.line.name not in assigned for one in statements)
+    assigned = {_get_variable(statement) for statement in statements if statement.has_value}
+    return any(statement.line is not None and statement.line.name not in assigned for statement in statements)
 
 
 def list_commented(now: bytes, reverted: bytes) -> list[str]:
     """The variables whose values `revert_edit` has put back as comments."""
     added = _subtract(split_statements(reverted), split_statements(now))
-    return [found[1] for one in added if one.line is None and (found := _COMMENTED.match(one.text))]
+    return [found[1] for statement in added if statement.line is None and (found := _COMMENTED.match(statement.text))]
 
 
 def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
@@ -76,45 +77,51 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     No value is lost: a line that the user has deleted comes back.  If the user has assigned the variable again, that
     line still counts, and the old one comes back as a comment.  So does a line that the user has commented out.
     """
-    old, new, present = map(split_statements, (remove_header(before), remove_header(after), now))
+    old, new, current = map(split_statements, (remove_header(before), remove_header(after), now))
     removed, added = _group_by_variable(_subtract(old, new)), _group_by_variable(_subtract(new, old))
     names = removed.keys() - {None}
-    untouched = {one.text for one in new if one.has_value}
-    assigned = {_get_variable(one) for one in present if one.has_value and one.text not in untouched}
-    texts = {one.text for one in present}
-    comments = (one.text for one in _subtract(present, new) if one.line is None)
+    untouched = {statement.text for statement in new if statement.has_value}
+    assigned = {
+        _get_variable(statement) for statement in current if statement.has_value and statement.text not in untouched
+    }
+    texts = {statement.text for statement in current}
+    comments = (statement.text for statement in _subtract(current, new) if statement.line is None)
     disabled = {text: name for text in comments for name in list_disabled(text) if name in names}
-    for name in (names & assigned) | (set(disabled.values()) - set(map(_get_variable, present))):
-        removed[name] = [_comment_out(one) for one in removed[name] if one.text not in texts]
-    left = Counter(_get_variable(one) for one in present if one.line is not None and not one.has_value)
-    kept = Counter(one.text for one in old if one.line is not None and not one.has_value)
-    kept &= Counter(one.text for one in new)
-    extra = Counter(one.text for one in added.get(None, ()))
+    for name in (names & assigned) | (set(disabled.values()) - set(map(_get_variable, current))):
+        removed[name] = [_comment_out(statement) for statement in removed[name] if statement.text not in texts]
+    left = Counter(
+        _get_variable(statement) for statement in current if statement.line is not None and not statement.has_value
+    )
+    kept = Counter(statement.text for statement in old if statement.line is not None and not statement.has_value)
+    kept &= Counter(statement.text for statement in new)
+    extra = Counter(statement.text for statement in added.get(None, ()))
     groups: list[list[DotenvStatement]] = [[]]
     places: dict[str | None, int] = {}
-    for one in present:
-        name = _get_variable(one)
-        if extra[one.text] > 0:
-            extra[one.text] -= 1
-        elif one.text in disabled:
-            name = disabled[one.text]
+    for statement in current:
+        name = _get_variable(statement)
+        if extra[statement.text] > 0:
+            extra[statement.text] -= 1
+        elif statement.text in disabled:
+            name = disabled[statement.text]
             groups.append([])
-        elif name in names and not one.has_value and (left[name] == 1 or not kept[one.text]):
+        elif name in names and not statement.has_value and (left[name] == 1 or not kept[statement.text]):
             count = len(removed[name]) if left[name] == 1 else 1
             restored, removed[name] = removed[name][:count], removed[name][count:]
-            groups.append([*restored[:-1], *(_replace_line(one, last, added.get(name, ())) for last in restored[-1:])])
+            groups.append(
+                [*restored[:-1], *(_replace_line(statement, last, added.get(name, ())) for last in restored[-1:])]
+            )
         else:
-            groups.append([one])
-        left[name] -= not one.has_value
+            groups.append([statement])
+        left[name] -= not statement.has_value
         places[name] = len(groups) - 1
     at = 0
-    for one in old:  # a line that is gone follows the variable that it followed before
-        name = _get_variable(one)
+    for statement in old:  # a line that is gone follows the variable that it followed before
+        name = _get_variable(statement)
         if name is not None:
             at = places.get(name, at)
-        if removed.get(name) and (name is not None or one == removed[name][0]):
+        if removed.get(name) and (name is not None or statement == removed[name][0]):
             groups[at].append(removed[name].pop(0))
-    statements = [one for group in groups for one in group]
+    statements = [statement for group in groups for statement in group]
     reverted = join_statements(statements, now)
     return reverted if has_stand_ins(statements) else remove_header(reverted)
 
@@ -125,17 +132,17 @@ def _get_variable(statement: DotenvStatement) -> str | None:
 
 def _subtract(statements: Sequence[DotenvStatement], others: Sequence[DotenvStatement]) -> Iterator[DotenvStatement]:
     """The statements that are not among the others."""
-    counts = Counter(one.text for one in others)
-    for one in statements:
-        counts[one.text] -= 1
-        if counts[one.text] < 0:
-            yield one
+    counts = Counter(statement.text for statement in others)
+    for statement in statements:
+        counts[statement.text] -= 1
+        if counts[statement.text] < 0:
+            yield statement
 
 
 def _group_by_variable(statements: Iterator[DotenvStatement]) -> dict[str | None, list[DotenvStatement]]:
     groups: dict[str | None, list[DotenvStatement]] = {}
-    for one in statements:
-        groups.setdefault(_get_variable(one), []).append(one)
+    for statement in statements:
+        groups.setdefault(_get_variable(statement), []).append(statement)
     return groups
 
 
@@ -146,11 +153,11 @@ def _comment_out(statement: DotenvStatement) -> DotenvStatement:
 
 
 def _replace_line(
-    present: DotenvStatement, old: DotenvStatement, written: Sequence[DotenvStatement]
+    current: DotenvStatement, old: DotenvStatement, written: Sequence[DotenvStatement]
 ) -> DotenvStatement:
     """The old statement in place of the current one, with a comment that the user has added to that line."""
-    if present.line is None or any(one.text == present.text for one in written):
-        return old._replace(end=present.end)
-    (begin, end), text = present.line.span, present.text
+    if current.line is None or any(statement.text == current.text for statement in written):
+        return old._replace(end=current.end)
+    (begin, end), text = current.line.span, current.text
     inner = old.text if old.line is None else old.text[slice(*old.line.span)]
-    return DotenvStatement(text[:begin] + inner + text[end:], present.end, old.line)
+    return DotenvStatement(text[:begin] + inner + text[end:], current.end, old.line)

@@ -69,16 +69,16 @@ class Migrator:
 
     Args:
         operations: the store.
-        another: opens the store of this name once more, for reading back; see `MigrationContext.fresh`.
+        open_store: opens the store of this name once more, for reading back; see `MigrationContext.fresh`.
         now: seconds since 1970.
         recorded: whether to keep records for resuming and undoing.  A store that is not `Lasting` never does.
     """
 
     def __init__(
-        self, operations: Operations, another: Callable[[str], Operations], now: int, *, recorded: bool = True
+        self, operations: Operations, open_store: Callable[[str], Operations], now: int, *, recorded: bool = True
     ) -> None:
         self._operations = operations
-        self._open_store = another
+        self._open_store = open_store
         self._now = now
         self._recorded = recorded
         self._fresh: Operations | None = None
@@ -104,12 +104,12 @@ class Migrator:
             return []
         if self._journals is None:
             found = yield from complete_journals(records, (yield from records.journals()))
-            self._journals = {one.identity: one for one in found}
+            self._journals = {journal.identity: journal for journal in found}
         changed = set[str]() if self._writer is None else self._writer.changed
         for identity in list(changed):
             found = yield from records.read_journals((yield from records.list_names(identity)))
             self._journals.pop(identity, None)
-            self._journals |= {one.identity: one for one in (yield from complete_journals(records, found))}
+            self._journals |= {journal.identity: journal for journal in (yield from complete_journals(records, found))}
             changed.remove(identity)
         return [self._journals[identity] for identity in sorted(self._journals)]
 
@@ -135,7 +135,7 @@ class Migrator:
         yield from transaction.check_plan(self._make_context(ignore_progress, job_progress), plan)
 
     def dry_run_undo(
-        self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False, prospect: DryRunState | None = None
+        self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False, prospect: DryRunState | None = None
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The result that `undo` would have; raises the errors that it would raise.
 
@@ -143,18 +143,18 @@ class Migrator:
             prospect: the effects of earlier dry runs; those of this one are added.
         """
         prospect = prospect or DryRunState()
-        journals = which.locate(
-            [one for one in (yield from self.list_journals()) if one.identity not in prospect.undone]
+        journals = selector.locate(
+            [candidate for candidate in (yield from self.list_journals()) if candidate.identity not in prospect.undone]
         )
-        journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
+        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
         return journal, (yield from self._dry_run_undo(journal, journals, prospect, force=force))
 
     def dry_run_resume(
-        self, which: MigrationSelector = ANY_MIGRATION
+        self, selector: MigrationSelector = ANY_MIGRATION
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The migration that `resume` would continue; raises its errors, as far as they can be known."""
         journals = yield from self.list_journals()
-        journal = _find_interrupted(journals, which)
+        journal = _find_interrupted(journals, selector)
         if journal.stage is Stage.UNDOING:
             return journal, (yield from self._dry_run_undo(journal, journals, DryRunState(), force=False))
         yield from resuming.check_resume(
@@ -163,10 +163,10 @@ class Migrator:
         return journal, []
 
     def dry_run_forget(
-        self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False
+        self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False
     ) -> Flow[list[Journal[FileNote]]]:
         """The journals that `forget` would drop; raises the errors that it would raise."""
-        return _select_forgettable((yield from self.list_journals()), which, force=force)
+        return _select_forgettable((yield from self.list_journals()), selector, force=force)
 
     # --- changing -------------------------------------------------------------------------------
 
@@ -211,14 +211,14 @@ class Migrator:
             yield from transaction.store_values(context, plan)
             yield from transaction.write_side_files(context, plan)
             return
-        taken = yield from self._supersede(context, writer, journals, plan)
-        job_progress.plan = plan = yield from _take_over(plan, taken, writer)
+        superseded = yield from self._supersede(context, writer, journals, plan)
+        job_progress.plan = plan = yield from _take_over(plan, superseded, writer)
         job_progress.journal = yield from transaction.apply_plan(context, writer, plan)
-        for journal in taken:
+        for journal in superseded:
             yield from writer.drop(journal)
 
     def resume(
-        self, which: MigrationSelector = ANY_MIGRATION, *, progress: OnProgress = ignore_progress
+        self, selector: MigrationSelector = ANY_MIGRATION, *, progress: OnProgress = ignore_progress
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """Continue the latest interrupted migration or undo; returns its journal and the undone items.
 
@@ -226,7 +226,7 @@ class Migrator:
             NotFoundError: none was interrupted.
         """
         journals = yield from self.acquire_lock()
-        journal = _find_interrupted(journals, which)
+        journal = _find_interrupted(journals, selector)
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
         if journal.stage is Stage.UNDOING:
@@ -235,7 +235,7 @@ class Migrator:
 
     def undo(
         self,
-        which: MigrationSelector = ANY_MIGRATION,
+        selector: MigrationSelector = ANY_MIGRATION,
         *,
         force: bool = False,
         spare_shared: bool = True,
@@ -247,15 +247,17 @@ class Migrator:
             NotFoundError: there is none.
             ConflictError: see `undo.undo`.
         """
-        journals = which.locate((yield from self.acquire_lock()))
-        journal = which.require(journals, _NOTHING_TO_UNDO)[-1]
+        journals = selector.locate((yield from self.acquire_lock()))
+        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
         return journal, (
             yield from undo(context, self._writer, journal, journals, force=force, spare_shared=spare_shared)
         )
 
-    def forget(self, which: MigrationSelector = ANY_MIGRATION, *, force: bool = False) -> Flow[list[Journal[FileNote]]]:
+    def forget(
+        self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False
+    ) -> Flow[list[Journal[FileNote]]]:
         """Delete the records of these migrations and the key that encrypted them; returns their journals.
 
         Drafts that an interrupted one left beside its files are cleaned up.
@@ -264,7 +266,7 @@ class Migrator:
             NotFoundError: there is none of these, although there are others.
             ConflictError: one was interrupted, and ``force`` is false.
         """
-        forgotten = _select_forgettable((yield from self.acquire_lock()), which, force=force)
+        forgotten = _select_forgettable((yield from self.acquire_lock()), selector, force=force)
         if self._writer is not None:
             for journal in forgotten:
                 if journal.unfinished:
@@ -353,14 +355,14 @@ class Migrator:
         Raises:
             ConflictError: a migration that has changed these files was interrupted.
         """
-        taken = []
+        superseded = []
         moved = {(plan.service, name, step.fingerprint) for name, step in plan.moves.items()}
         for journal in self._find_superseded(journals, plan):
             done = yield from writer.set_stage((yield from clean_up_drafts(context, writer, journal)), Stage.DONE)
             entries = [(file.service, each) for file in done.items for each in file.entries]
-            if all(each.state != "conflict" and (where, each.name, each.hash) in moved for where, each in entries):
-                taken.append(done)
-        return taken
+            if all(each.state != "conflict" and (service, each.name, each.hash) in moved for service, each in entries):
+                superseded.append(done)
+        return superseded
 
     def _find_superseded(self, journals: Sequence[Journal[FileNote]], plan: MigrationPlan) -> list[Journal[FileNote]]:
         """The interrupted migrations of the plan's files, none of which has changed a file.
@@ -369,18 +371,29 @@ class Migrator:
             ConflictError: one has.
         """
         paths = {step.source.path for step in plan.steps if step.source.path is not None}
-        found = [one for one in journals if one.unfinished and not list_known_paths(one).isdisjoint(paths)]
+        found = [
+            candidate
+            for candidate in journals
+            if candidate.unfinished and not list_known_paths(candidate).isdisjoint(paths)
+        ]
         for journal in found:
             reject_interrupted(journal)
         return found
 
     def _dry_run_undo(
-        self, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]], prospect: DryRunState, *, force: bool
+        self,
+        journal: Journal[FileNote],
+        journals: Sequence[Journal[FileNote]],
+        dry_run_state: DryRunState,
+        *,
+        force: bool,
     ) -> Flow[list[UndoneItem]]:
         assert self._records is not None  # it has a journal
         fingerprints = yield from self._read_fingerprints()
         context = self._make_context(ignore_progress, MigrationProgress())
-        return (yield from dry_run_undo(context, self._records, fingerprints, journal, journals, prospect, force=force))
+        return (
+            yield from dry_run_undo(context, self._records, fingerprints, journal, journals, dry_run_state, force=force)
+        )
 
     def _make_context(self, progress: OnProgress, job_progress: MigrationProgress) -> MigrationContext:
         assert self._fresh is not None  # `acquire_lock` came first
@@ -388,17 +401,19 @@ class Migrator:
 
 
 def _take_over(
-    plan: MigrationPlan, taken: Sequence[Journal[FileNote]], writer: JournalWriter[FileNote]
+    plan: MigrationPlan, superseded: Sequence[Journal[FileNote]], writer: JournalWriter[FileNote]
 ) -> Flow[MigrationPlan]:
     """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
-    created = {each.name for one in taken for file in one.items for each in file.entries if each.state == "new"}
+    created = {
+        each.name for journal in superseded for file in journal.items for each in file.entries if each.state == "new"
+    }
     steps = [
         step._replace(state="new") if step.state == "unchanged" and step.name in created else step
         for step in plan.steps
     ]
     files = list(plan.beside)
-    for one in reversed(taken):
-        for file in reversed((yield from notes.read_side_files(writer.records, one))):
+    for journal in reversed(superseded):
+        for file in reversed((yield from notes.read_side_files(writer.records, journal))):
             following = next((each for each in files if each.path == file.path), None)
             if following is None or following.before == file.after:
                 files.insert(0, file)
@@ -415,23 +430,25 @@ def reject_interrupted(journal: Journal[FileNote]) -> None:
     overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
     if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites:
         return
-    left = list_remaining_drafts(journal)
-    beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
+    drafts = list_remaining_drafts(journal)
+    note = f" ({', '.join(drafts)} may contain plaintext secrets)" if drafts else ""
     raise ConflictError(
-        f"an earlier migration of these files was interrupted{beside}; nothing was migrated",
+        f"an earlier migration of these files was interrupted{note}; nothing was migrated",
         hint="finish it with `fw migrate --resume`, or undo it with `fw migrate --undo`",
     )
 
 
-def _find_interrupted(journals: Sequence[Journal[FileNote]], which: MigrationSelector) -> Journal[FileNote]:
+def _find_interrupted(journals: Sequence[Journal[FileNote]], selector: MigrationSelector) -> Journal[FileNote]:
     """The latest of these migrations that was interrupted."""
-    return which.require([one for one in journals if one.unfinished], "no interrupted migration to resume")[-1]
+    return selector.require(
+        [journal for journal in journals if journal.unfinished], "no interrupted migration to resume"
+    )[-1]
 
 
 def _select_forgettable(
-    journals: Sequence[Journal[FileNote]], which: MigrationSelector, *, force: bool
+    journals: Sequence[Journal[FileNote]], selector: MigrationSelector, *, force: bool
 ) -> list[Journal[FileNote]]:
-    found = which.require(journals, "no migration to forget") if journals else []
+    found = selector.require(journals, "no migration to forget") if journals else []
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(
             "cannot forget an interrupted migration; nothing was deleted",

@@ -27,12 +27,12 @@ def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dic
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
         paths = notes.list_paths(journal)
-        if all(map(os.path.lexists, paths)) or (home := checkout.find_home(journal.items[0].service)) is None:
+        if all(map(os.path.lexists, paths)) or (project_folder := checkout.find_home(journal.items[0].service)) is None:
             continue
         for old in _list_origins(journal):
-            if old == home:
+            if old == project_folder:
                 break
-            move = _map_paths([*paths, *journal.items[0].manifests], old, home)
+            move = _map_paths([*paths, *journal.items[0].manifests], old, project_folder)
             if _matches_move(journal, move):
                 found[journal.identity] = move
                 break
@@ -43,7 +43,7 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
     """The migrations of the project around a folder and of its apps, the earliest first."""
     folders = checkout.own
     if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
-        written = {os.path.dirname(path) for one in journals for path in one.items[0].manifests}
+        written = {os.path.dirname(path) for candidate in journals for path in candidate.items[0].manifests}
         folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
     def is_inside(journal: Journal[FileNote]) -> bool:
@@ -57,9 +57,13 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
         declared = any(os.path.dirname(path) in folders for path in first.manifests)
         return is_inside(journal) and (declared or checkout.find_home(first.service) in folders)
 
-    own = {one.identity: one.items[0].batch for one in journals if is_own(one)}
-    batches = set(own.values()) - {None}
-    return [one for one in journals if one.identity in own or (one.items[0].batch in batches and is_inside(one))]
+    own_batches = {candidate.identity: candidate.items[0].batch for candidate in journals if is_own(candidate)}
+    batches = set(own_batches.values()) - {None}
+    return [
+        candidate
+        for candidate in journals
+        if candidate.identity in own_batches or (candidate.items[0].batch in batches and is_inside(candidate))
+    ]
 
 
 def _list_origins(journal: Journal[FileNote]) -> Iterator[str]:

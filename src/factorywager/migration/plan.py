@@ -113,8 +113,8 @@ class MigrationPlan(NamedTuple):
     @property
     def references(self) -> list[ValueFile]:
         """The files in which references stand in the place of values, and not only in comments."""
-        left = {id(step.source) for step in self.steps if step.moves and not self._is_comment(step)}
-        return [rewrite.source for rewrite in self.rewrites if id(rewrite.source) in left]
+        source_ids = {id(step.source) for step in self.steps if step.moves and not self._is_comment(step)}
+        return [rewrite.source for rewrite in self.rewrites if id(rewrite.source) in source_ids]
 
     def _is_comment(self, step: MigrationStep) -> bool:
         is_dotenv = step.source.format is not None and step.source.format.name == "dotenv"
@@ -174,7 +174,11 @@ def make_plan(
         ConflictError: without the values, something else in the file would change.
     """
     relinked = frozenset() if edit is None else edit.relinked
-    names = dict.fromkeys(one.name for one in chosen if (one.source.path, one.found.key) not in relinked)
+    names = dict.fromkeys(
+        chosen_value.name
+        for chosen_value in chosen
+        if (chosen_value.source.path, chosen_value.found.key) not in relinked
+    )
     stored = yield from operations.stored().get_readable(service, list(names))
     lost, stored.unreadable = stored.unreadable, {}
     for error in lost.values():
@@ -184,15 +188,17 @@ def make_plan(
     for name in protected if operations.unlocker.keys else ():
         stored[name] = yield from operations.decrypt(Ref(service, name), stored[name])
     steps = []
-    for one in chosen:
-        if (one.source.path, one.found.key) in relinked:
-            steps.append(MigrationStep(*one, Secret(b""), "reference", ""))
+    for chosen_value in chosen:
+        if (chosen_value.source.path, chosen_value.found.key) in relinked:
+            steps.append(MigrationStep(*chosen_value, Secret(b""), "reference", ""))
             continue
         value = (
-            _encode_value(one.found) if edit else (yield from read_value_to_store(operations, one.found, follow=follow))
+            _encode_value(chosen_value.found)
+            if edit
+            else (yield from read_value_to_store(operations, chosen_value.found, follow=follow))
         )
-        step = _build_step(one, value, stored.get(one.name), fingerprints)
-        steps.append(step._replace(is_protected=one.name in protected, is_lost=one.name in lost))
+        step = _build_step(chosen_value, value, stored.get(chosen_value.name), fingerprints)
+        steps.append(step._replace(is_protected=chosen_value.name in protected, is_lost=chosen_value.name in lost))
     for secret in stored.values():
         secret.wipe()
     return build_plan_from_steps(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
@@ -238,9 +244,9 @@ def _encode_value(found: FoundValue) -> Secret:
 
 
 def _build_step(
-    one: ChosenValue, value: Secret | None, stored: Secret | None, fingerprints: Fingerprints
+    chosen_value: ChosenValue, value: Secret | None, stored: Secret | None, fingerprints: Fingerprints
 ) -> MigrationStep:
-    source, found, name = one
+    source, found, name = chosen_value
     state: Literal["new", "unchanged", "conflict", "empty", "reference"]
     if value is None:
         # stored, it would be an entry that refers to itself; the secret itself is elsewhere already
@@ -272,15 +278,15 @@ def _build_rewrites(plan: MigrationPlan) -> list[FileRewrite]:
         return []
     results: list[FileRewrite] = []
     for path in dict.fromkeys(step.source.path for step in plan.steps if step.moves):
-        own = [step for step in plan.steps if step.moves and step.source.path == path]
-        source = own[0].source
+        file_steps = [step for step in plan.steps if step.moves and step.source.path == path]
+        source = file_steps[0].source
         if path is None:
             raise ArgumentValueError(
                 f"cannot remove values from {source.given or 'the environment'}",
                 hint="copy the values without removing them (treatment=keep)",
             )
-        texts = {step.found.key: _format_replacement(plan, step) for step in own}
-        commented = frozenset(step.found.key for step in own if plan._is_comment(step))
+        texts = {step.found.key: _format_replacement(plan, step) for step in file_steps}
+        commented = frozenset(step.found.key for step in file_steps if plan._is_comment(step))
         results.append(FileRewrite(source, path, _rewrite_file(source, texts, commented=commented)))
     return results
 
@@ -330,6 +336,6 @@ def _plan_comments(raw: bytes, values: Sequence[FoundValue]) -> list[tuple[Found
         begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.other_places)]
         for place in found.other_places:
             begins += [end.end() for end in _NEWLINE.finditer(raw, place.begin, place.end)]
-        at = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
-        results.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in at)), "# "))
+        offsets = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
+        results.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))
     return results

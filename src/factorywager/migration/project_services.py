@@ -67,7 +67,7 @@ class ProjectServices(NamedTuple):
 
     def other_than(self, service: str) -> str | None:
         """A service other than this one, to separate the project's values from those of other projects."""
-        return next((one for one in self if one not in (None, service)), None)
+        return next((candidate for candidate in self if candidate not in (None, service)), None)
 
 
 def find_common_folder(paths: Sequence[str]) -> str | None:
@@ -105,11 +105,11 @@ def _derive_service(folder: str) -> str:
 
 def _list_taken_services(folder: str) -> set[str]:
     """The services of other projects that are only on this machine: many packages are called ``app``."""
-    own = _identify_folder(folder)
+    identity = _identify_folder(folder)
     return {
         service
         for other, service in list_folder_services()
-        if service.startswith(f"{_LOCAL_DOMAIN}.") and os.path.isdir(other) and _identify_folder(other) != own
+        if service.startswith(f"{_LOCAL_DOMAIN}.") and os.path.isdir(other) and _identify_folder(other) != identity
     }
 
 
@@ -132,36 +132,36 @@ def _slugify(name: str) -> str:
     return f"{part or 'project'}-{crc32(normalize('NFC', name).encode(errors='surrogateescape')) % 10_000:04}"
 
 
-def _list_name_candidates(folder: str, taken: int) -> Iterator[list[str]]:
+def _list_name_candidates(folder: str, taken_count: int) -> Iterator[list[str]]:
     """The possible names of the project, the best first: one more than are taken."""
     root = find_top(folder) or folder
     remote = _find_remote(root)
-    within = os.path.relpath(folder, root).split(os.sep) if folder != root else []
+    subfolders = os.path.relpath(folder, root).split(os.sep) if folder != root else []
     if remote is not None:
-        yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *within]
-    for file, name_in in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):
-        name = name_in(_read_text(os.path.join(folder, file)))
+        yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *subfolders]
+    for file, read_name in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):
+        name = read_name(_read_text(os.path.join(folder, file)))
         if name:
             yield [_LOCAL_DOMAIN, *name.split("/")]
-    yield [_LOCAL_DOMAIN, os.path.basename(root), *within]
-    for number in range(2, taken + 2):
-        yield [_LOCAL_DOMAIN, f"{os.path.basename(root)}-{number}", *within]
+    yield [_LOCAL_DOMAIN, os.path.basename(root), *subfolders]
+    for number in range(2, taken_count + 2):
+        yield [_LOCAL_DOMAIN, f"{os.path.basename(root)}-{number}", *subfolders]
 
 
 def _find_remote(root: str) -> re.Match[str] | None:
     """The remote from which a repository came: ``origin``, else its first one."""
-    if (at := _find_repository(root)) is None:
+    if (git_dir := _find_repository(root)) is None:
         return None
-    remotes = dict(reversed(_REMOTE.findall(_read_text(os.path.join(at, "config")))))
+    remotes = dict(reversed(_REMOTE.findall(_read_text(os.path.join(git_dir, "config")))))
     url = remotes.get("origin") or next(reversed(remotes.values()), "")
     return _ADDRESS.fullmatch(url)
 
 
 def _find_repository(top: str) -> str | None:
     """The repository of a work tree."""
-    at = os.path.join(top, ".git")
+    git_dir = os.path.join(top, ".git")
     try:
-        return resolve_git_file(at) if os.path.isfile(at) else at
+        return resolve_git_file(git_dir) if os.path.isfile(git_dir) else git_dir
     except OSError:
         return None
 

@@ -39,20 +39,20 @@ def resume(
     yield from writer.records.unlock(journal)
     yield from save_move(writer, journal)
     journal = yield from clean_up_drafts(context, writer, journal)
-    left: dict[int, ValueFile] = {}
+    unchanged_files: dict[int, ValueFile] = {}
     for number, file in enumerate(journal.items):
         if file.path is None:
             continue
         now = yield from _reread_file(file, context.operations)
         before, after = make_matchers(fingerprints, file)
         if before(now.raw):
-            left[number] = now
+            unchanged_files[number] = now
         elif not after(now.raw) and not file.begun:
             raise _build_modified_error(file)
-    steps = yield from _list_remaining_steps(context.operations, writer, journal, left)
+    steps = yield from _list_remaining_steps(context.operations, writer, journal, unchanged_files)
     first = journal.items[0]
     declared = yield from notes.read_declared(writer.records, journal)
-    edit = yield from _read_edit(writer, journal, left)
+    edit = yield from _read_edit(writer, journal, unchanged_files)
     plan = build_plan_from_steps(
         first.service, first.treatment, steps, fingerprints, first.provider, declared=declared, edit=edit
     )
@@ -63,14 +63,14 @@ def resume(
 
 
 def _read_edit(
-    writer: JournalWriter[FileNote], journal: Journal[FileNote], left: Iterable[int]
+    writer: JournalWriter[FileNote], journal: Journal[FileNote], numbers: Iterable[int]
 ) -> Flow[PrecomputedEdit | None]:
     """The migration's edit of the files with these numbers; ``None`` if it has none."""
     batch = journal.items[0].batch
     if batch is None:
         return None
     contents = {}
-    for number in left:
+    for number in numbers:
         edited = yield from notes.read_attachment(writer.records, journal, notes.edited_name(number))
         if edited is not None:
             contents[journal.items[number].path or ""] = edited
@@ -135,29 +135,32 @@ def _reread_file(file: FileNote, operations: Operations) -> Flow[ValueFile]:
 
 
 def _list_remaining_steps(
-    operations: Operations, writer: JournalWriter[FileNote], journal: Journal[FileNote], left: Mapping[int, ValueFile]
+    operations: Operations,
+    writer: JournalWriter[FileNote],
+    journal: Journal[FileNote],
+    unchanged_files: Mapping[int, ValueFile],
 ) -> Flow[list[MigrationStep]]:
     """The remaining steps, for the files that are as they were."""
     service, fingerprints = journal.items[0].service, writer.fingerprints
     names = list(dict.fromkeys(note.name for file in journal.items for note in file.entries))
     stored = yield from operations.get_readable(service, names)
     lost = {name for name, error in stored.unreadable.items() if isinstance(error, CorruptError)}  # it is lost anyway
-    given = yield from read_edit_values(writer.records, journal)
+    edit_values = yield from read_edit_values(writer.records, journal)
     steps: list[MigrationStep] = []
     for number, file in enumerate(journal.items):
-        if number not in left:
+        if number not in unchanged_files:
             if file.path is None:
                 _require_all_stored(file, stored, fingerprints)
             continue
         if not file.entries:  # only the form of its lines changes
-            steps.append(MigrationStep(left[number], FoundValue("", ""), "", Secret(b""), "reference", ""))
-        by_key = left[number].by_key()
+            steps.append(MigrationStep(unchanged_files[number], FoundValue("", ""), "", Secret(b""), "reference", ""))
+        by_key = unchanged_files[number].by_key()
         for note in file.entries:
-            if given is None:
+            if edit_values is None:
                 found = by_key.get(note.key)
                 value = None if found is None else (yield from read_value_to_store(operations, found, follow=True))
             else:
-                found, value = FoundValue(note.key, given[note.name]), Secret(given[note.name])
+                found, value = FoundValue(note.key, edit_values[note.name]), Secret(edit_values[note.name])
             if found is None or value is None or not fingerprints.matches_value(note.hash, value):
                 raise ConflictError(
                     f"the value of {note.key} has changed, because it is built from environment variables that changed",
@@ -173,7 +176,7 @@ def _list_remaining_steps(
                 yield from _require_agreed_overwrite(
                     operations, writer, journal, Ref(service, note.name), stored[note.name]
                 )
-            steps.append(MigrationStep(left[number], found, note.name, value, state, note.hash))
+            steps.append(MigrationStep(unchanged_files[number], found, note.name, value, state, note.hash))
     for secret in stored.values():
         secret.wipe()
     return steps
@@ -198,15 +201,15 @@ def _require_all_stored(file: FileNote, stored: PartialValues[Secret], fingerpri
 
 
 def _require_agreed_overwrite(
-    operations: Operations, writer: JournalWriter[FileNote], journal: Journal[FileNote], ref: Ref, now: Secret
+    operations: Operations, writer: JournalWriter[FileNote], journal: Journal[FileNote], ref: Ref, current: Secret
 ) -> Flow[None]:
     """Check that only the value that the user agreed to lose is overwritten.
 
     Raises:
         ConflictError: the entry holds a third value.
     """
-    former = yield from writer.read_saved(journal, notes.former_name(ref.name))
-    if former is None or former != now:
+    previous = yield from writer.read_saved(journal, notes.former_name(ref.name))
+    if previous is None or previous != current:
         raise operations.error(
             ConflictError,
             "another process stored a different value after the migration started",

@@ -39,7 +39,7 @@ class MigrationSelector(NamedTuple):
 
     def locate(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
         """Return these journals with their files' current paths."""
-        return [apply_move(one, (self.moves or {}).get(one.identity, {})) for one in journals]
+        return [apply_move(journal, (self.moves or {}).get(journal.identity, {})) for journal in journals]
 
     def select(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
         """Return the journals that match, in the same order.
@@ -48,50 +48,54 @@ class MigrationSelector(NamedTuple):
             NotFoundError: there is no migration with this id, or of a file that was named.
             ArgumentValueError: the id fits several.
         """
-        found = [one for one in self.locate(journals) if self.service in (None, one.items[0].service)]
+        found = [journal for journal in self.locate(journals) if self.service in (None, journal.items[0].service)]
         if self.run is not None:
             return [self._by_id(self.run, found)]
         if not self.files:
             if self.folder is None:
                 return found
-            own = [one for one in found if belongs_to_folder(one, self.folder)]
-            own = own or [one for one in found if one.items[0].folder == self.folder]
-            return own or [one for one in found if one.identity in self.around]
+            matching = [journal for journal in found if belongs_to_folder(journal, self.folder)]
+            matching = matching or [journal for journal in found if journal.items[0].folder == self.folder]
+            return matching or [journal for journal in found if journal.identity in self.around]
         paths = {os.path.realpath(file): file for file in self.files}
-        absent = [file for path, file in paths.items() if not any(path in list_known_paths(one) for one in found)]
+        absent = [
+            file for path, file in paths.items() if not any(path in list_known_paths(journal) for journal in found)
+        ]
         if absent:
             raise NotFoundError(
                 f"no migration found for {', '.join(absent)}",
                 hint="run `fw migrate --list` to see all migrations",
             )
-        return [one for one in found if not list_known_paths(one).isdisjoint(paths)]
+        return [journal for journal in found if not list_known_paths(journal).isdisjoint(paths)]
 
-    def require(self, journals: Sequence[Journal[FileNote]], absent: str) -> list[Journal[FileNote]]:
+    def require(self, journals: Sequence[Journal[FileNote]], message: str) -> list[Journal[FileNote]]:
         """Like `select`, but raise `NotFoundError` if none matches.
 
         Args:
-            absent: the error's message.
+            message: the error's message.
         """
         found = self.select(journals)
         if found:
             return found
         if not journals:
             raise NotFoundError(
-                absent,
+                message,
                 hint="migrations are kept for 30 days; if you migrated to another store, select it "
                 "(FACTORYWAGER_STORE)",
             )
-        here = "" if self.folder is None else " in this folder"
-        into = "" if self.service is None else f" for the service {self.service}"
+        in_folder = "" if self.folder is None else " in this folder"
+        for_service = "" if self.service is None else f" for the service {self.service}"
         raise NotFoundError(
-            f"{absent}{here}{into}",
+            f"{message}{in_folder}{for_service}",
             hint="run `fw migrate --list` to see migrations in other folders, then select one (run=ID)",
         )
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
-        found = [one for one in journals if run == one.identity]
+        found = [journal for journal in journals if run == journal.identity]
         if not found and len(run) >= _MIN_ID_LENGTH:
-            found = [one for one in journals if one.identity.endswith(run) or one.identity.startswith(run)]
+            found = [
+                journal for journal in journals if journal.identity.endswith(run) or journal.identity.startswith(run)
+            ]
         if not found:
             raise NotFoundError(f"migration not found: {run}", hint="run `fw migrate --list` to see the IDs")
         if len(found) > 1:

@@ -88,7 +88,7 @@ def list_sources(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
 
     .. versionadded:: 1.4
     """
-    return list({id(one.source): one.source for one in chosen}.values())
+    return list({id(value.source): value.source for value in chosen}.values())
 
 
 def select_values(sources: Sequence[ValueFile], selection: MigrationSelection, service: str) -> list[ChosenValue]:
@@ -109,10 +109,10 @@ def select_values(sources: Sequence[ValueFile], selection: MigrationSelection, s
     chosen = _separate_clashing_entries(chosen, {*selection.names, *selection.entries})
     owners: dict[str, ChosenValue] = {}
     clashes: dict[tuple[str, str], tuple[ChosenValue, ChosenValue]] = {}
-    for one in chosen:
-        first = owners.setdefault(one.name, one)
-        if (first.found.key, first.found.value) != (one.found.key, one.found.value):
-            clashes.setdefault((first.found.key, one.found.key), (first, one))
+    for value in chosen:
+        first = owners.setdefault(value.name, value)
+        if (first.found.key, first.found.value) != (value.found.key, value.found.value):
+            clashes.setdefault((first.found.key, value.found.key), (first, value))
     if clashes:
         raise _build_clash_error(list(clashes.values()), declared=selection.references)
     return chosen
@@ -129,20 +129,22 @@ def reuse_earlier_entries(
     .. versionadded:: 1.4
     """
     variables = [
-        one.found.key for one in chosen if one.found.key not in named and not (one.found.owner or one.found.title)
+        value.found.key
+        for value in chosen
+        if value.found.key not in named and not (value.found.owner or value.found.title)
     ]
     names = yield from legacy_names.find_legacy_names(operations, service, variables)
-    titled = {one.name: one.found for one in chosen if one.found.title and one.found.key not in named}
-    earlier = yield from find_earlier_entries(operations, service, titled, {one.name for one in chosen})
-    chosen = [one._replace(name=earlier.get(one.name, one.name)) for one in chosen]
-    taken = {one.name for one in chosen}
+    titled = {value.name: value.found for value in chosen if value.found.title and value.found.key not in named}
+    earlier = yield from find_earlier_entries(operations, service, titled, {value.name for value in chosen})
+    chosen = [value._replace(name=earlier.get(value.name, value.name)) for value in chosen]
+    taken = {value.name for value in chosen}
     names = {variable: name for variable, name in names.items() if name not in taken}
-    return [one._replace(name=names.get(one.found.key, one.name)) for one in chosen]
+    return [value._replace(name=names.get(value.found.key, value.name)) for value in chosen]
 
 
 def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenValue]) -> list[SkippedValue]:
     """Return the values that are not migrated, and why some look like secrets, so that the user can decide."""
-    taken = {(id(one.source), one.found.key) for one in chosen}
+    taken = {(id(value.source), value.found.key) for value in chosen}
     results: list[SkippedValue] = []
     distinct = _list_distinctive_values(chosen)
     for source in sources:
@@ -188,17 +190,19 @@ def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[s
 
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
     """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
-    present = {found.key for source in sources for found in source.found}
+    known_names = {found.key for source in sources for found in source.found}
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
-        if variable not in present:
+        if variable not in known_names:
             warn(f"excluded variable not found: {variable}", BestPracticeWarning)
-    absent = [variable for variable in dict.fromkeys((*only, *selection.names)) if variable not in present]
+    absent = [variable for variable in dict.fromkeys((*only, *selection.names)) if variable not in known_names]
     if absent:
-        near = suggest_name(absent[0], sorted(present))
+        suggestion = suggest_name(absent[0], sorted(known_names))
         raise NotFoundError(
             f"variable not found: {', '.join(absent)}; nothing was migrated",
-            hint=f"did you mean {near}?" if near else "run `fw migrate --dry-run --all` to see the names in the file",
+            hint=f"did you mean {suggestion}?"
+            if suggestion
+            else "run `fw migrate --dry-run --all` to see the names in the file",
         )
     for variable in dict.fromkeys(selection.without):
         if variable in only or variable in selection.names:
@@ -228,7 +232,7 @@ def _list_selected(source: ValueFile, selection: MigrationSelection, service: st
 
 def _list_distinctive_values(chosen: Sequence[ChosenValue]) -> list[str]:
     """Return the texts of these values, except those that may occur in another value by chance."""
-    texts = {one.found.value for one in chosen} if len(chosen) <= _MAX_SEARCHED_VALUES else ()
+    texts = {value.found.value for value in chosen} if len(chosen) <= _MAX_SEARCHED_VALUES else ()
     return [
         text for text in texts if len(text) >= _MIN_VALUE_LENGTH and not (is_reference(text) or is_ordinary(text, ()))
     ]
@@ -244,16 +248,16 @@ def _select_containing(
 ) -> list[ChosenValue]:
     """Select the values that contain a chosen one, which would otherwise stay in the file."""
     distinct = _list_distinctive_values(chosen)
-    taken = {(id(one.source), one.found.key) for one in chosen}
+    taken = {(id(value.source), value.found.key) for value in chosen}
     results = []
     for source in sources:
-        around = [
+        containing_keys = [
             key
             for key, found in source.by_key().items()
             if (id(source), key) not in taken and _contains_secret(found, distinct)
         ]
-        if around:
-            selected = _list_selected(source, selection._replace(only=around, names={}), service)
+        if containing_keys:
+            selected = _list_selected(source, selection._replace(only=containing_keys, names={}), service)
             results += [ChosenValue(source, found, name) for found, name in selected]
     return results
 
@@ -272,10 +276,12 @@ def _separate_clashing_entries(chosen: Sequence[ChosenValue], named: Container[s
     Args:
         named: the variables whose entries are given.
     """
-    owners = {one.name: one.found.key for one in reversed(chosen)}
+    owners = {value.name: value.found.key for value in reversed(chosen)}
     return [
-        one if owners[one.name] == one.found.key or one.found.key in named else one._replace(name=one.found.key)
-        for one in chosen
+        value
+        if owners[value.name] == value.found.key or value.found.key in named
+        else value._replace(name=value.found.key)
+        for value in chosen
     ]
 
 
@@ -294,8 +300,8 @@ def _build_clash_error(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, de
     first, second = clashes[0]
     key = second.found.key
     if first.found.key == key:
-        apart = "" if declared else ", each to its own service (service=)"
-        hint = f"migrate the files one at a time{apart}"
+        suffix = "" if declared else ", each to its own service (service=)"
+        hint = f"migrate the files one at a time{suffix}"
     else:
         hint = (
             f"store one under another name (names={quote_argument(key)}=NAME), or skip it "
@@ -322,10 +328,10 @@ def find_tool_service(sources: Sequence[ValueFile]) -> str | None:
 
 def limit_to_service(source: ValueFile, service: str) -> ValueFile:
     """The same file, limited to the values for this service: its tool looks for the others in theirs."""
-    founds = [
+    values = [
         found
         if found.owner is None or found.owner.service == service
         else found._replace(origin=ValueOrigin(f"it belongs to the service {found.owner.service}", outside=True))
         for found in source.found
     ]
-    return source._replace(found=founds)
+    return source._replace(found=values)

@@ -62,17 +62,19 @@ class StandInValues:
                 if not (mark.is_foreign or (mark.is_declared and mark.variable in self.delivered[file.path])):
                     for store, ref in mark.places:
                         names.setdefault((store, ref.service), set()).add(ref.name)
-        for (store, service), own in names.items():
+        for (store, service), entry_names in names.items():
             try:
                 check_reachable(self._operations, service)
                 with nullcontext(self._operations) if store is None else closing(self._open_store(store)) as opened:
-                    found = yield from (opened if self._is_needed else opened.locked()).get_many(service, sorted(own))
+                    found = yield from (opened if self._is_needed else opened.locked()).get_many(
+                        service, sorted(entry_names)
+                    )
             except FactoryWagerError:
                 if self._is_needed:
                     raise
                 continue
             self.referred |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
-            self.absent |= {StoredEntry(store, Ref(service, name)) for name in own if name not in found}
+            self.absent |= {StoredEntry(store, Ref(service, name)) for name in entry_names if name not in found}
 
     def wipe(self) -> None:
         """Zero the values."""

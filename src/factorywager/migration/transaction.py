@@ -113,13 +113,17 @@ def check_conflicts(
         ConflictError: an entry holds another value and ``force`` is false.
     """
     if plan.conflicts and not force:
-        own = None if proposed == plan.service else proposed or "NAME"
-        apart = "" if own is None else f"use a separate service for this project (service={own}), "
+        suggested_service = None if proposed == plan.service else proposed or "NAME"
+        service_hint = (
+            ""
+            if suggested_service is None
+            else f"use a separate service for this project (service={suggested_service}), "
+        )
         protected = {step.name for step in plan.steps if step.is_protected}
         raise ConflictError(
             f"{describe_conflicts({name: name in protected for name in plan.conflicts})}; nothing was written",
             hint=advice
-            or f"{apart}store it under another name (names=VARIABLE=NAME), skip the variable (without=VARIABLE), or "
+            or f"{service_hint}store it under another name (names=VARIABLE=NAME), skip the variable (without=VARIABLE), or "
             f"overwrite the stored value, which another project may use (force=True)",
             store=store,
             service=plan.service,
@@ -196,9 +200,9 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     writes = list(plan.writes.values())
     if lost := [step.name for step in writes if step.is_lost]:
         yield from context.operations.delete_many(plan.service, lost)
-    for part in (yield from _group_writes(context.operations, writes)):
-        yield from _write(context, plan.service, part)
-        for step in part:
+    for batch in (yield from _group_writes(context.operations, writes)):
+        yield from _write(context, plan.service, batch)
+        for step in batch:
             context.tally.stored.add(step.name)
             context.progress(Progress(MigrationPhase.STORING, len(context.tally.stored), len(writes)))
     moves = plan.moves
@@ -255,8 +259,8 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
     yield from require_unchanged(context, plan)
     for file in plan.last_beside:
         yield context.work(partial(file.write, rehearse=True))
-    accesses = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
-    files = build_file_notes(plan, accesses)
+    permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
+    files = build_file_notes(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
     attachments = {
         notes.original_name(number): Secret(raw[file.path])
@@ -265,8 +269,8 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
     }
     attachments |= {name: Secret(raw) for name, raw in encode_attachments(plan, files).items()}
     if plan.overwrites:
-        former = yield from operations.stored().get_many(plan.service, plan.overwrites)
-        attachments |= {notes.former_name(name): value for name, value in former.items()}
+        previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
+        attachments |= {notes.former_name(name): value for name, value in previous_values.items()}
     protected = _choose_owners(plan, attachments)
     if not notes.names_imply_folder(files) and (folder := get_real_cwd()):
         attachments[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
@@ -286,8 +290,8 @@ def _choose_owners(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> di
     refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
     if not refs:
         return {}
-    own = {notes.former_name(ref.name): ref for ref in refs}
-    return {name: own.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
+    refs_by_attachment = {notes.former_name(ref.name): ref for ref in refs}
+    return {name: refs_by_attachment.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
 
 
 def write_drafts(context: MigrationContext, journal: Journal[FileNote], changes: Sequence[FileRewrite]) -> Flow[None]:
@@ -350,22 +354,22 @@ def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flo
         return [[step] for step in sorted(steps, key=lambda step: step.state != "new")]
     new = [step for step in steps if step.state == "new"]
     if isinstance(store, RevisesMany):
-        return [part for part in (new, [step for step in steps if step.state != "new"]) if part]
+        return [batch for batch in (new, [step for step in steps if step.state != "new"]) if batch]
     return [new[at : at + _BATCH_SIZE] for at in range(0, len(new), _BATCH_SIZE)] + [
         [s] for s in steps if s.state != "new"
     ]
 
 
-def _write(context: MigrationContext, service: str, part: Sequence[MigrationStep]) -> Flow[None]:
+def _write(context: MigrationContext, service: str, batch: Sequence[MigrationStep]) -> Flow[None]:
     """Write the entries of one batch."""
     operations = context.operations
-    existing = {step.name for step in part}
-    if len(part) > 1 and part[0].state != "new":
-        yield from checked.overwrite_many(operations, service, {step.name: step.value for step in part})
+    existing = {step.name for step in batch}
+    if len(batch) > 1 and batch[0].state != "new":
+        yield from checked.overwrite_many(operations, service, {step.name: step.value for step in batch})
         return
-    if len(part) > 1:
-        existing = set((yield from _create_together(context, service, part)))
-    for step in part:
+    if len(batch) > 1:
+        existing = set((yield from _create_together(context, service, batch)))
+    for step in batch:
         if step.name not in existing:
             continue
         if step.state == "new":  # if it is there by now, it may still have this value
@@ -374,12 +378,12 @@ def _write(context: MigrationContext, service: str, part: Sequence[MigrationStep
             yield from checked.overwrite(operations, Ref(service, step.name), step.value)
 
 
-def _create_together(context: MigrationContext, service: str, part: Sequence[MigrationStep]) -> Flow[Sequence[str]]:
+def _create_together(context: MigrationContext, service: str, batch: Sequence[MigrationStep]) -> Flow[Sequence[str]]:
     """Create those of these entries that are absent; returns the names of those that are there by now."""
     operations = context.operations
     store = yield from operations.serving(operations.terms())
     # storing wipes the values, so it gets copies
-    values = {step.name: Secret(step.value.bytes) for step in part}
+    values = {step.name: Secret(step.value.bytes) for step in batch}
     if isinstance(store, CreatesMany):
         return (yield from operations.create_many(service, values))
     stored = yield from operations.get_readable(service, list(values))

@@ -63,13 +63,13 @@ class _RestorePlan(NamedTuple):
     only_copies: set[str]
 
     def list_undone_items(self) -> list[UndoneItem]:
-        return [UndoneItem("file", _show_file(one), "restored") for one in self.returns]
+        return [UndoneItem("file", _show_file(target), "restored") for target in self.returns]
 
 
-def _show_file(one: _FileToRestore) -> str:
+def _show_file(target: _FileToRestore) -> str:
     """The file as it was named, unless that name means another file in the current folder."""
-    given = one.file.given
-    return given if given and os.path.realpath(given) == one.path else os.path.relpath(one.path)
+    filename = target.file.given
+    return filename if filename and os.path.realpath(filename) == target.path else os.path.relpath(target.path)
 
 
 def undo(
@@ -105,7 +105,7 @@ def undo(
     for number, one in enumerate(restore_plan.returns, 1):
         yield from _restore(context, writer, journal, one)
         context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.returns)))
-    own = yield from undo_manifests(context, writer.records, journal, journals, writer)
+    manifest_items = yield from undo_manifests(context, writer.records, journal, journals, writer)
     verdicts = yield from decide_verdicts(
         context, writer.records, writer.fingerprints, journal, journals, restore_plan.only_copies
     )
@@ -114,7 +114,7 @@ def undo(
     yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
-    return [*restore_plan.list_undone_items(), *own, *(one.item for one in verdicts)]
+    return [*restore_plan.list_undone_items(), *manifest_items, *(one.item for one in verdicts)]
 
 
 def dry_run_undo(
@@ -130,13 +130,13 @@ def dry_run_undo(
     """The result that `undo` would have; raises the errors that it would raise, and changes nothing."""
     yield from records.unlock(journal)
     restore_plan = yield from _plan_restores(context, records, fingerprints, journal, dry_run_state, force=force)
-    own = yield from undo_manifests(context, records, journal, journals, dry_run_state)
+    manifest_items = yield from undo_manifests(context, records, journal, journals, dry_run_state)
     verdicts = yield from decide_verdicts(
         context, records, fingerprints, journal, journals, restore_plan.only_copies, dry_run_state
     )
     verdicts = yield from _spare_shared(context, records, journal, verdicts)
     yield from dry_run_state.add_verdicts(records, journal, verdicts)
-    return [*restore_plan.list_undone_items(), *own, *(one.item for one in verdicts)]
+    return [*restore_plan.list_undone_items(), *manifest_items, *(verdict.item for verdict in verdicts)]
 
 
 def _spare_shared(
@@ -149,10 +149,10 @@ def _spare_shared(
     shared: dict[str, str] = yield Work(partial(find_worktree_users, journal), context.operations.terms().deadline)
     copied = yield from is_copied_folder(records, journal)
     return [
-        one._replace(outcome="kept", reason="needed", needed_by=shared.get(one.name))
-        if one.outcome == "removed" and (copied or one.name in shared)
-        else one
-        for one in verdicts
+        verdict._replace(outcome="kept", reason="needed", needed_by=shared.get(verdict.name))
+        if verdict.outcome == "removed" and (copied or verdict.name in shared)
+        else verdict
+        for verdict in verdicts
     ]
 
 
@@ -175,19 +175,19 @@ def _plan_restores(
                     hint="if you have another copy of the values, undo anyway (force=True)",
                 )
             continue
-        one: _FileToRestore | None = yield Work(
+        target: _FileToRestore | None = yield Work(
             partial(_plan_restore, fingerprints, journal, number, restore_plan.only_copies, dry_run_state, force=force),
             context.operations.terms().deadline,
         )
-        if one is None:
+        if target is None:
             continue
         raw = yield from _read_backup(records, fingerprints, journal, number)
-        if one.is_changed:
-            raw = yield from _merge_file(records, fingerprints, journal, one, raw)
-            one = one._replace(merged=raw)
-        yield context.work(partial(_check_restorable, journal, one, raw))
-        restore_plan.returns.append(one)
-        dry_run_state.files[one.path] = raw
+        if target.is_changed:
+            raw = yield from _merge_file(records, fingerprints, journal, target, raw)
+            target = target._replace(merged=raw)
+        yield context.work(partial(_check_restorable, journal, target, raw))
+        restore_plan.returns.append(target)
+        dry_run_state.files[target.path] = raw
     return restore_plan
 
 
@@ -246,11 +246,11 @@ def _read_backup(
     """
     raw: bytes | None = None
     for name in (notes.merged_name(number), notes.original_name(number)):
-        kept = yield from records.read_saved(journal, name)
-        if kept is not None:
-            with kept.lease() as view:
+        backup = yield from records.read_saved(journal, name)
+        if backup is not None:
+            with backup.lease() as view:
                 raw = bytes(view)
-            kept.wipe()
+            backup.wipe()
             if fingerprints.matches(journal.items[number].before, "file", raw):
                 return raw
     if raw is None:
@@ -259,25 +259,27 @@ def _read_backup(
 
 
 def _record_merge(
-    writer: JournalWriter[FileNote], journal: Journal[FileNote], one: _FileToRestore, merged: bytes
+    writer: JournalWriter[FileNote], journal: Journal[FileNote], target: _FileToRestore, merged: bytes
 ) -> Flow[Journal[FileNote]]:
     """Record the file as another program has changed it, in place of the migration's version.
 
     So the journal has both versions if this is interrupted and continued.
     """
     fingerprints = writer.fingerprints
-    kept = Secret(merged)
-    yield from writer.save_value(journal, notes.merged_name(one.number), kept)
-    kept.wipe()
-    file = one.file._replace(before=fingerprints.of("file", merged), after=fingerprints.of("file", one.now or b""))
-    return (yield from writer.update_item(journal, one.number, file))
+    backup = Secret(merged)
+    yield from writer.save_value(journal, notes.merged_name(target.number), backup)
+    backup.wipe()
+    file = target.file._replace(
+        before=fingerprints.of("file", merged), after=fingerprints.of("file", target.now or b"")
+    )
+    return (yield from writer.update_item(journal, target.number, file))
 
 
 def _merge_file(
     records: JournalReader[FileNote],
     fingerprints: Fingerprints,
     journal: Journal[FileNote],
-    one: _FileToRestore,
+    target: _FileToRestore,
     before: bytes,
 ) -> Flow[bytes]:
     """The file's current bytes with the values that have left it.
@@ -288,19 +290,19 @@ def _merge_file(
     from .merging import merge_original_lines
     from .merging_edits import revert_edit
 
-    edited = yield from notes.read_attachment(records, journal, notes.edited_name(one.number))
+    edited = yield from notes.read_attachment(records, journal, notes.edited_name(target.number))
     if edited is not None:
-        original = yield from notes.read_attachment(records, journal, notes.original_name(one.number))
-        if one.file.is_mcp_config:
+        original = yield from notes.read_attachment(records, journal, notes.original_name(target.number))
+        if target.file.is_mcp_config:
             from .mcp.undoing import revert_import
 
-            return revert_import(one.file, original or before, edited, one.now or b"")
-        return revert_edit(original or before, edited, one.now or b"")
+            return revert_import(target.file, original or before, edited, target.now or b"")
+        return revert_edit(original or before, edited, target.now or b"")
     result = merge_original_lines(
-        fingerprints, one.file, before, one.now or b"", (yield from notes.read_declared(records, journal))
+        fingerprints, target.file, before, target.now or b"", (yield from notes.read_declared(records, journal))
     )
     if result is None:
-        raise _build_modified_error(one.file)
+        raise _build_modified_error(target.file)
     return result
 
 
@@ -323,11 +325,15 @@ def _advise_on_missing_file(journal: Journal[FileNote], path: str) -> str:
 def _list_removed_entries(fingerprints: Fingerprints, file: FileNote, now: bytes) -> set[str]:
     """The entries whose values are no longer in the file."""
     try:
-        form = registry.by_name(file.format or "")
-        held = {found.key: found.value for found in form.read(now, file.given or "", os.environ)}
+        file_format = registry.by_name(file.format or "")
+        current_values = {found.key: found.value for found in file_format.read(now, file.given or "", os.environ)}
     except FactoryWagerError:
-        held = {}
-    return {note.name for note in file.entries if not _has_fingerprint(fingerprints, held.get(note.key, ""), note.hash)}
+        current_values = {}
+    return {
+        note.name
+        for note in file.entries
+        if not _has_fingerprint(fingerprints, current_values.get(note.key, ""), note.hash)
+    }
 
 
 def _has_fingerprint(fingerprints: Fingerprints, text: str, fingerprint: str) -> bool:
@@ -338,34 +344,34 @@ def _has_fingerprint(fingerprints: Fingerprints, text: str, fingerprint: str) ->
         value.wipe()
 
 
-def _check_restorable(journal: Journal[FileNote], one: _FileToRestore, raw: bytes) -> None:
+def _check_restorable(journal: Journal[FileNote], target: _FileToRestore, raw: bytes) -> None:
     """Check that a file can be restored.
 
     Raises:
         ConflictError, NotFoundError, AccessDeniedError, StorageFullError: see `drafts.check_rewrite`.
     """
-    _, old = get_draft_pair(journal, one.number)
-    if one.now is not None:
+    _, old = get_draft_pair(journal, target.number)
+    if target.now is not None:
         drafts.check_rewrite(old, raw)
-    elif not os.path.isdir(os.path.dirname(one.path)):
+    elif not os.path.isdir(os.path.dirname(target.path)):
         raise ConflictError(
-            f"the folder of {one.path} no longer exists; nothing was undone",
-            hint=_advise_on_missing_file(journal, one.path),
+            f"the folder of {target.path} no longer exists; nothing was undone",
+            hint=_advise_on_missing_file(journal, target.path),
         )
 
 
 def _restore(
-    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], one: _FileToRestore
+    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], target: _FileToRestore
 ) -> Flow[None]:
-    raw = yield from _read_backup(writer.records, writer.fingerprints, journal, one.number)
-    _, draft = get_draft_pair(journal, one.number)
+    raw = yield from _read_backup(writer.records, writer.fingerprints, journal, target.number)
+    _, draft = get_draft_pair(journal, target.number)
 
     def work() -> None:
-        if one.now is None:
-            draft.write(raw, one.file.access.mode, within=one.file.access)
+        if target.now is None:
+            draft.write(raw, target.file.access.mode, within=target.file.access)
             draft.place()
         else:
-            draft.write(raw, within=one.file.access)
-            draft.swap(one.now)
+            draft.write(raw, within=target.file.access)
+            draft.swap(target.now)
 
     yield context.work(work)

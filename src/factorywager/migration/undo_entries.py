@@ -62,9 +62,9 @@ class DryRunState:
         """Add the effects of `undo_entries`."""
         previous_values = yield from _read_previous_values(records, journal, index_entries(journal))
         self.undone.add(journal.identity)
-        for one in verdicts:
-            if one.outcome in ("restored", "removed"):
-                self.entries[Ref(journal.items[0].service, one.name)] = previous_values.get(one.name)
+        for verdict in verdicts:
+            if verdict.outcome in ("restored", "removed"):
+                self.entries[Ref(journal.items[0].service, verdict.name)] = previous_values.get(verdict.name)
 
     def wipe(self) -> None:
         """Zero the values."""
@@ -139,28 +139,32 @@ def decide_verdicts(
     overwriting = yield from _find_overwriting_claims(records, fingerprints, journal, claims)
     verdicts: list[EntryVerdict] = []
     for name, note in entries.items():
-        now = (
+        current = (
             stored.get(name)
             if dry_run_state is None
             else dry_run_state.entries.get(Ref(service, name), stored.get(name))
         )
-        is_changed = now is not None and not fingerprints.matches_value(note.hash, now)
-        if name in stored.unreadable or (name in only_copies and now is not None):
+        is_changed = current is not None and not fingerprints.matches_value(note.hash, current)
+        if name in stored.unreadable or (name in only_copies and current is not None):
             verdicts.append(EntryVerdict(name, "kept", reason="needed"))
             continue
         if note.state == "unchanged" or name in only_copies:
             verdicts.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
             continue
-        referring = [one for one in claims.get(name, ()) if one.refers]
-        relying = [one for one in referring if _is_same(fingerprints, one.note, note, now)]
+        referring = [claim for claim in claims.get(name, ()) if claim.refers]
+        relying = [claim for claim in referring if _is_same(fingerprints, claim.note, note, current)]
         # a migration that wrote the entry itself has a previous value of its own
-        heirs = [one for one in relying if one.note.state == "unchanged"] if relying else overwriting.get(name, [])
-        if now is None:
+        heirs = (
+            [claim for claim in relying if claim.note.state == "unchanged"] if relying else overwriting.get(name, [])
+        )
+        if current is None:
             is_lost = name in previous_values and not heirs
             verdicts.append(EntryVerdict(name, "restored" if is_lost else "untouched", heirs))
         elif is_changed:
             # an interrupted migration may never have overwritten it, or its undoing has restored it already
-            verdicts.append(EntryVerdict(name, "kept", heirs, None if previous_values.get(name) == now else "changed"))
+            verdicts.append(
+                EntryVerdict(name, "kept", heirs, None if previous_values.get(name) == current else "changed")
+            )
         elif relying or (referring and name not in previous_values):
             user = (relying or referring)[0]
             verdicts.append(EntryVerdict(name, "kept", heirs, "needed", user.journal.items[user.number].path))
@@ -171,11 +175,15 @@ def decide_verdicts(
     return verdicts
 
 
-def _is_same(fingerprints: Fingerprints, one: EntryNote, other: EntryNote, now: Secret | None) -> bool:
+def _is_same(fingerprints: Fingerprints, first: EntryNote, second: EntryNote, current: Secret | None) -> bool:
     """Whether two migrations had the same value; under keys of their own, the entry's current value shows it."""
-    if one.hash == other.hash:
+    if first.hash == second.hash:
         return True
-    return now is not None and fingerprints.matches_value(one.hash, now) and fingerprints.matches_value(other.hash, now)
+    return (
+        current is not None
+        and fingerprints.matches_value(first.hash, current)
+        and fingerprints.matches_value(second.hash, current)
+    )
 
 
 def undo_entries(
@@ -190,37 +198,37 @@ def undo_entries(
     inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryNote]]] = {}  # by the heir's file
     for verdict in verdicts:
         for heir in verdict.heirs:
-            _, own = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
-            own[verdict.name] = entries[verdict.name]
-    for heir, own in inherited.values():
-        yield from _hand_over_entries(writer, heir, own, previous_values)
+            _, inherited_entries = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
+            inherited_entries[verdict.name] = entries[verdict.name]
+    for heir, inherited_entries in inherited.values():
+        yield from _hand_over_entries(writer, heir, inherited_entries, previous_values)
     protected = (yield from writer.records.read_protected(journal)).values()
     is_one_file = isinstance((yield from context.operations.serving(context.operations.terms())), RevisesMany)
-    together: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
+    values_by_expiry: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
     done = 0
     for verdict in verdicts:
-        former = previous_values.get(verdict.name)
-        if verdict.outcome == "restored" and former is not None:
+        previous = previous_values.get(verdict.name)
+        if verdict.outcome == "restored" and previous is not None:
             expires = entries[verdict.name].expires
             options = Options(None if expires is None else datetime.fromisoformat(expires))
             operations, ref = context.operations, Ref(service, verdict.name)
             if ref in protected and not (yield from operations.exists(ref)):  # deleted since
                 operations = operations.protecting()
             if is_one_file and ref not in protected:
-                together.setdefault(options.expires, {})[ref.name] = former
+                values_by_expiry.setdefault(options.expires, {})[ref.name] = previous
             else:
-                yield from operations.set(ref, former, options)
+                yield from operations.set(ref, previous, options)
         if verdict.outcome != "removed":
             done += 1
             context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
-    for date, values in together.items():
+    for date, values in values_by_expiry.items():
         yield from context.operations.set_many(service, values, Options(date))
     removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
     size = max(len(removed), 1) if is_one_file else _BATCH_SIZE
     for at in range(0, len(removed), size):
-        part = removed[at : at + size]
-        yield from context.operations.delete_many(service, part)
-        for _ in part:
+        batch = removed[at : at + size]
+        yield from context.operations.delete_many(service, batch)
+        for _ in batch:
             done += 1
             context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
 
@@ -247,20 +255,26 @@ def _find_overwriting_claims(
 ) -> Flow[dict[str, list[_EntryClaim]]]:
     """The claims of the migrations that have overwritten this one's values, and would restore them."""
     following: dict[str, tuple[Journal[FileNote], list[_EntryClaim]]] = {}  # by the next migration that wrote an entry
-    for every in claims.values():
-        later = [one for one in every if one.journal.identity > journal.identity and one.note.state != "unchanged"]
-        for one in later:
-            if one.journal.identity == later[0].journal.identity and one.note.state == "conflict":
-                following.setdefault(one.journal.identity, (one.journal, []))[1].append(one)
+    for entry_claims in claims.values():
+        later = [
+            claim
+            for claim in entry_claims
+            if claim.journal.identity > journal.identity and claim.note.state != "unchanged"
+        ]
+        for claim in later:
+            if claim.journal.identity == later[0].journal.identity and claim.note.state == "conflict":
+                following.setdefault(claim.journal.identity, (claim.journal, []))[1].append(claim)
     entries, found = index_entries(journal), dict[str, list[_EntryClaim]]()
-    for other, own in following.values():
-        previous_values = yield from _read_previous_values(records, other, {one.note.name: one.note for one in own})
-        for one in own:
-            former = previous_values.get(one.note.name)
-            if former is not None and fingerprints.matches_value(entries[one.note.name].hash, former):
-                found.setdefault(one.note.name, []).append(one)
-        for former in previous_values.values():
-            former.wipe()
+    for other, journal_claims in following.values():
+        previous_values = yield from _read_previous_values(
+            records, other, {claim.note.name: claim.note for claim in journal_claims}
+        )
+        for claim in journal_claims:
+            previous = previous_values.get(claim.note.name)
+            if previous is not None and fingerprints.matches_value(entries[claim.note.name].hash, previous):
+                found.setdefault(claim.note.name, []).append(claim)
+        for previous in previous_values.values():
+            previous.wipe()
     return found
 
 
@@ -272,24 +286,26 @@ def _read_previous_values(
     if not names:
         return {}
     found = yield from records.read_saved_many(journal, list(names))
-    return {names[kept]: value for kept, value in found.items()}
+    return {names[saved_name]: value for saved_name, value in found.items()}
 
 
 def _hand_over_entries(
     writer: JournalWriter[FileNote],
     heir: _EntryClaim,
-    own: Mapping[str, EntryNote],
+    inherited_entries: Mapping[str, EntryNote],
     previous_values: Mapping[str, Secret],
 ) -> Flow[None]:
     """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
-    for name in own.keys() & previous_values.keys():
+    for name in inherited_entries.keys() & previous_values.keys():
         yield from writer.save_value(heir.journal, notes.former_name(name), previous_values[name])
     file = heir.journal.items[heir.number]
     entries = tuple(
-        one._replace(state="conflict" if one.name in previous_values else "new", expires=own[one.name].expires)
-        if one.name in own
-        else one
-        for one in file.entries
+        note._replace(
+            state="conflict" if note.name in previous_values else "new", expires=inherited_entries[note.name].expires
+        )
+        if note.name in inherited_entries
+        else note
+        for note in file.entries
     )
     yield from save_move(writer, heir.journal)
     yield from writer.update_item(heir.journal, heir.number, file._replace(entries=entries))

@@ -40,7 +40,7 @@ def undo_manifests(
     Args:
         target: a `DryRunState` for a dry run.
     """
-    services = {one.items[0].service for one in journals if one.identity != journal.identity}
+    services = {other.items[0].service for other in journals if other.identity != journal.identity}
     items: dict[str, UndoneItem] = {}
     for file in reversed((yield from notes.read_side_files(records, journal))):
         if file.private and journal.items[0].service in services:
@@ -48,13 +48,13 @@ def undo_manifests(
         heir = None if file.private else _find_heir(file, journal, journals)
         outcome: _Outcome = "kept"
         if heir is None:
-            act = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
-            outcome = yield Work(act, context.operations.terms().deadline)
+            action = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
+            outcome = yield Work(action, context.operations.terms().deadline)
         elif not isinstance(target, DryRunState):
             yield from save_move(target, heir)  # its manifests are kept under their current paths from here on
-            own = yield from notes.read_side_files(records, heir)
+            heir_files = yield from notes.read_side_files(records, heir)
             yield from target.save_value(
-                heir, notes.SIDE_FILES_NAME, Secret(notes.encode_side_files([*dict.fromkeys([file, *own])]))
+                heir, notes.SIDE_FILES_NAME, Secret(notes.encode_side_files([*dict.fromkeys([file, *heir_files])]))
             )
         if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
@@ -69,8 +69,10 @@ def _find_heir(
 ) -> Journal[FileNote] | None:
     """The next migration of the same import with files that this manifest applies to; it takes the manifest over."""
     batch, folder = journal.items[0].batch, os.path.dirname(file.path)
-    later = [one for one in journals if batch and one.items[0].batch == batch and one.identity > journal.identity]
-    return next((one for one in later if any(is_within(path, folder) for path in notes.list_paths(one))), None)
+    later = [
+        other for other in journals if batch and other.items[0].batch == batch and other.identity > journal.identity
+    ]
+    return next((other for other in later if any(is_within(path, folder) for path in notes.list_paths(other))), None)
 
 
 def _simulate_undo(file: ManifestChange, dry_run_state: DryRunState) -> _Outcome:

@@ -151,8 +151,12 @@ def mark_outdated(
         file, before: the same file, after and before undoing.
         changed: the entries that no longer have the imported value.
     """
-    lines = {one.line.name: (number, one) for number, one in enumerate(file.statements) if one.line and one.has_value}
-    by_hand = {one.line.name for one in before.statements if one.line and one.has_value}
+    lines = {
+        candidate.line.name: (number, candidate)
+        for number, candidate in enumerate(file.statements)
+        if candidate.line and candidate.has_value
+    }
+    by_hand = {candidate.line.name for candidate in before.statements if candidate.line and candidate.has_value}
 
     def is_outdated(mark: StandIn, statement: DotenvStatement) -> bool:
         is_built = not (mark.is_template or lines.keys().isdisjoint(list_used_variables(statement.text)))
@@ -251,8 +255,8 @@ def is_foreign_service(project: Project | None, service: str) -> bool:
     """Whether a file in this project, which may be a stranger's, has no right to a service's secrets."""
     if project is None:
         return False
-    own = [*project.manifest.services, *(each.get("service") for each in project.manifest.sources.values())]
-    return not (service in own or service.rpartition("/")[0] in own or Trust().is_allowed(project))
+    own_services = [*project.manifest.services, *(each.get("service") for each in project.manifest.sources.values())]
+    return not (service in own_services or service.rpartition("/")[0] in own_services or Trust().is_allowed(project))
 
 
 def describe_foreign_stand_in(mark: StandIn) -> str:

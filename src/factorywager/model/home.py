@@ -21,8 +21,8 @@ def user_home() -> str | None:
     relative one a folder below the working directory.  Then the system's list of users (getpwuid(3)).
     """
     if sys.platform == "win32":
-        found = os.path.expanduser("~")
-        return found if os.path.isabs(found) else None
+        expanded = os.path.expanduser("~")
+        return expanded if os.path.isabs(expanded) else None
     home = os.environ.get("HOME", "")
     if not home.startswith("/"):
         try:
@@ -46,11 +46,13 @@ def default_home(settings: Settings | None = None) -> str:
     Raises:
         UnavailableError: the user has no home directory.
     """
-    given = (settings or Settings.current()).home
-    if given == "~" or (given and given.startswith(("~/", f"~{os.sep}"))):  # from where no shell has expanded it
-        given = _require_user_home() + given[1:]
+    configured = (settings or Settings.current()).home
+    if configured == "~" or (
+        configured and configured.startswith(("~/", f"~{os.sep}"))
+    ):  # from where no shell has expanded it
+        configured = _require_user_home() + configured[1:]
     try:
-        return os.path.realpath(given or _data_directory(os.environ) or _require_user_home())
+        return os.path.realpath(configured or _data_directory(os.environ) or _require_user_home())
     except OSError as error:  # a relative path, and the working directory is gone
         raise UnavailableError(
             f"cannot determine the vault directory: {(error.strerror or 'unknown error').lower()}",
@@ -115,19 +117,19 @@ def config_directory(environment: Mapping[str, str] = os.environ) -> str | None:
     return _directory("XDG_CONFIG_HOME", ".config", "Application Support", environment)
 
 
-def _directory(variable: str, below_home: str, on_macos: str, environment: Mapping[str, str]) -> str | None:
+def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: Mapping[str, str]) -> str | None:
     home = user_home()
     if os.name == "nt":
-        given = environment.get("LOCALAPPDATA", "")
-        if os.path.isabs(given):
+        local_app_data = environment.get("LOCALAPPDATA", "")
+        if os.path.isabs(local_app_data):
             from .windows_home import settle_folder
 
-            return settle_folder(given)
+            return settle_folder(local_app_data)
         base = home
     elif sys.platform == "darwin":
-        base = home and f"{home}/Library/{on_macos}"
+        base = home and f"{home}/Library/{macos_subdir}"
     else:
         base = environment.get(variable, "")
         if not base.startswith("/"):
-            base = home and f"{home}/{below_home}"
+            base = home and f"{home}/{home_subdir}"
     return base and f"{base}{os.sep}factorywager"

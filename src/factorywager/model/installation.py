@@ -58,13 +58,13 @@ def format_extra_hint(extra: str) -> str:
     return f"run: {_format_command(*_pip_command('install'), *(source or packages))}"
 
 
-def format_replace_hint(package: str, by: str) -> str:
+def format_replace_hint(package: str, replacement: str) -> str:
     """A hint that installs one package in the place of another with the same files.
 
     .. versionadded:: 1.4
     """
     remove = _format_command(*_pip_command("uninstall"), *(["-y"] if _has_pip() else []), package)
-    return f"run: {remove}; {_format_command(*_pip_command('install'), '--force-reinstall', by)}"
+    return f"run: {remove}; {_format_command(*_pip_command('install'), '--force-reinstall', replacement)}"
 
 
 def format_global_install_hint() -> str:
@@ -114,14 +114,14 @@ def _find_install_source(installed: Distribution, extras: Iterable[str]) -> list
     from urllib.parse import urlsplit
     from urllib.request import url2pathname
 
-    chosen = f"[{','.join(sorted(extras))}]" if extras else ""
+    extras_suffix = f"[{','.join(sorted(extras))}]" if extras else ""
     try:
         direct_url = json.loads(installed.read_text("direct_url.json") or "{}")
         url = _URL_CREDENTIALS.sub("", direct_url["url"])
         if url.startswith("file:") and "vcs_info" not in direct_url:
             path = url2pathname(urlsplit(url).path)
             flags = ["--editable"] if direct_url.get("dir_info", {}).get("editable") else []
-            return [*flags, f"{path}{chosen}"] if os.path.exists(path) else []
+            return [*flags, f"{path}{extras_suffix}"] if os.path.exists(path) else []
         if vcs := direct_url.get("vcs_info"):
             revision = vcs.get("requested_revision")
             url = f"{vcs['vcs']}+{url}{f'@{revision}' if revision else ''}"
@@ -129,7 +129,7 @@ def _find_install_source(installed: Distribution, extras: Iterable[str]) -> list
             url += f"#subdirectory={subdirectory}"
     except (ValueError, KeyError, TypeError, AttributeError):
         return []
-    return [f"{_PACKAGE}{chosen} @ {url}"]
+    return [f"{_PACKAGE}{extras_suffix} @ {url}"]
 
 
 def _is_externally_managed() -> bool:
@@ -152,8 +152,8 @@ def _pip_command(command: str) -> list[str]:
     return ["uv", "pip", command, "--python", sys.executable]
 
 
-def _format_command(*words: str) -> str:
+def _format_command(*arguments: str) -> str:
     """A line for this system's shell."""
     from .shell import join_command
 
-    return join_command(words)
+    return join_command(arguments)

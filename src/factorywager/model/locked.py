@@ -193,16 +193,16 @@ def allocate_slot(size: int) -> tuple[Slab, int]:
     return _sizes[(size - 1).bit_length()].allocate()
 
 
-def free_slot(slab: Slab, offset: int, view: memoryview, lent: int) -> None:
+def free_slot(slab: Slab, offset: int, view: memoryview, released_views: int) -> None:
     """Return a zeroed slot to its slab, or quarantine it if another view still refers to it.
 
     Args:
         view: the slot's own view, released.
-        lent: how many released views that were made from it the caller knows of.
+        released_views: how many released views that were made from it the caller knows of.
     """
     if slab.slot > 1 << _MAX_SLOT_BITS:
         return  # its mapping ends with its last view
-    if _count_related_views(view) > lent:
+    if _count_related_views(view) > released_views:
         _quarantined.append((view, slab, offset))
     else:
         _sizes[slab.slot.bit_length() - 1].release(slab, offset)

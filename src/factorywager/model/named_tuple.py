@@ -28,15 +28,15 @@ else:
                 [Parameter(name, Parameter.POSITIONAL_OR_KEYWORD, default=each) for name, each in defaults.items()]
             )
 
-    def _complete_values(kind, values, named):
+    def _complete_values(cls, values, named):
         """The values of all fields, which were given in order or by name, or have a default."""
-        fields, defaults = kind._fields, kind._field_defaults
+        fields, defaults = cls._fields, cls._field_defaults
         try:
             rest = [named.pop(name) if name in named else defaults[name] for name in fields[len(values) :]]
         except KeyError:  # one has neither
             rest = []
         if named or len(values) + len(rest) != len(fields):
-            raise TypeError(f"{kind.__qualname__} takes one value for each of its fields: {', '.join(fields)}")
+            raise TypeError(f"{cls.__qualname__} takes one value for each of its fields: {', '.join(fields)}")
         return [*values, *rest]
 
     class _TupleBase(tuple):

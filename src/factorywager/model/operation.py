@@ -154,8 +154,10 @@ class Operation(NamedTuple):
         if isinstance(error, DeadlineError) and self.verb.writes and not error.unsent and not self.caller.rehearsing:
             from .ref import Ref, format_list_hint
 
-            done = next((done for verb, done in _PAST_TENSE.items() if verb in self.verb.name), "changed")
-            error.message += f"; the secret may still have been {done}"
+            past_tense = next(
+                (past_tense for verb, past_tense in _PAST_TENSE.items() if verb in self.verb.name), "changed"
+            )
+            error.message += f"; the secret may still have been {past_tense}"
             if self.service is not None:
                 error.hint = (
                     f"before retrying, {format_list_hint(error.store, Ref(self.service, ''))} "
@@ -163,5 +165,5 @@ class Operation(NamedTuple):
                 )
 
     def __str__(self) -> str:
-        where = "/".join(part for part in (self.service, ", ".join(self.names)) if part)
-        return f"{self.verb} of {where}" if where else str(self.verb)
+        target = "/".join(part for part in (self.service, ", ".join(self.names)) if part)
+        return f"{self.verb} of {target}" if target else str(self.verb)

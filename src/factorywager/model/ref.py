@@ -152,8 +152,8 @@ def format_list_hint(store: str, missing: Ref) -> str:
     """A hint for an entry that a store does not have."""
     from .shell import quote_argument
 
-    where = f"--store {quote_argument(store)} --service {quote_argument(missing.service)}"
-    return f"run `fw list {where}` to see the stored secrets"
+    flags = f"--store {quote_argument(store)} --service {quote_argument(missing.service)}"
+    return f"run `fw list {flags}` to see the stored secrets"
 
 
 def is_variable(name: str) -> bool:

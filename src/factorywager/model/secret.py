@@ -94,10 +94,10 @@ class Secret:
         finally:
             try:
                 view.release()
-                lent = 1
+                released_views = 1
             except BufferError:  # something still uses it (ctypes, numpy, re): zeroed all the same, and not used again
-                lent = 0
-            self._buffer.wipe(lent=lent)
+                released_views = 0
+            self._buffer.wipe(lent=released_views)
 
     @property
     def bytes(self) -> memoryview:

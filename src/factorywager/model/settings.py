@@ -164,8 +164,8 @@ class Settings:
     def given(self) -> dict[str, str]:
         """Return the environment's settings by variable, to pass to a command that runs later, unattended."""
         environment = self._layers.get("environment", {})
-        kept = [each.variable for each in SETTINGS if each not in (INTERACTIVE, SOCKET)]
-        return {variable: text for variable in kept if (text := environment.get(variable))}
+        variables = [each.variable for each in SETTINGS if each not in (INTERACTIVE, SOCKET)]
+        return {variable: text for variable in variables if (text := environment.get(variable))}
 
     def unknown(self) -> list[str]:
         """Return the ``FACTORYWAGER_*`` variables that are not settings, and so are probably misspelled."""

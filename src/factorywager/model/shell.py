@@ -12,25 +12,25 @@ import sys
 from collections.abc import Iterable, Mapping, Sequence
 
 
-def quote_argument(word: str) -> str:
+def quote_argument(argument: str) -> str:
     """One argument, quoted if the shell would change it."""
     if _detect_shell() != "sh":
-        return _quote_for_windows(word)
+        return _quote_for_windows(argument)
     from shlex import quote
 
-    return re.sub(r"\\(?=[\\'])", r"'\\\\'", quote(word))  # fish has these two escapes within single quotes
+    return re.sub(r"\\(?=[\\'])", r"'\\\\'", quote(argument))  # fish has these two escapes within single quotes
 
 
-def join_arguments(words: Iterable[str]) -> str:
-    return " ".join(map(quote_argument, words))
+def join_arguments(argv: Iterable[str]) -> str:
+    return " ".join(map(quote_argument, argv))
 
 
-def join_command(words: Sequence[str]) -> str:
+def join_command(argv: Sequence[str]) -> str:
     """A command line whose program may be a path.  PowerShell runs a quoted path only after ``&``."""
-    program, *arguments = words
+    program, *arguments = argv
     if _detect_shell() != "sh" and re.fullmatch(r"[\w./\\:-]+", program):
         return f"{program} {join_arguments(arguments)}"
-    return ("& " if _detect_shell() == "powershell" else "") + join_arguments(words)
+    return ("& " if _detect_shell() == "powershell" else "") + join_arguments(argv)
 
 
 def chain_commands(*commands: str, directory: str = "", variables: Mapping[str, str] | None = None) -> str:
@@ -78,21 +78,21 @@ def format_clock_advice() -> str:
     return "run `timedatectl set-ntp true` to sync the clock"
 
 
-def _quote_for_windows(word: str) -> str:
+def _quote_for_windows(argument: str) -> str:
     """Double quotes work in cmd.exe and PowerShell, except around characters that one of them expands there."""
     is_cmd = _detect_shell() == "cmd"
-    if re.fullmatch(r"[\w./:=+-]+", word):
-        return word
-    if re.search('[$`"\u201c-\u201e]', word) and not is_cmd:  # PowerShell takes typographic quotes for quotes
-        return "'" + re.sub("['\u2018-\u201b]", r"\g<0>\g<0>", word) + "'"
-    if is_cmd and word.count("%") > 1:  # %NAME% is expanded within quotes too, but %"NAME"% is not
-        return "%".join(map(_put_in_double_quotes, word.split("%")))
-    return _put_in_double_quotes(word)
+    if re.fullmatch(r"[\w./:=+-]+", argument):
+        return argument
+    if re.search('[$`"\u201c-\u201e]', argument) and not is_cmd:  # PowerShell takes typographic quotes for quotes
+        return "'" + re.sub("['\u2018-\u201b]", r"\g<0>\g<0>", argument) + "'"
+    if is_cmd and argument.count("%") > 1:  # %NAME% is expanded within quotes too, but %"NAME"% is not
+        return "%".join(map(_put_in_double_quotes, argument.split("%")))
+    return _put_in_double_quotes(argument)
 
 
-def _put_in_double_quotes(word: str) -> str:
+def _put_in_double_quotes(argument: str) -> str:
     """Backslashes are doubled only before a quote (Microsoft, "Parsing C command-line arguments")."""
-    return '"' + re.sub(r'(\\+)(?="|\Z)', r"\1\1", word).replace('"', '""') + '"'
+    return '"' + re.sub(r'(\\+)(?="|\Z)', r"\1\1", argument).replace('"', '""') + '"'
 
 
 def _detect_shell() -> str:

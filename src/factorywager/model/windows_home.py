@@ -18,35 +18,37 @@ from .settings import Settings
 
 _NAME: Final = "factorywager"
 _PACKAGE: Final = "PythonSoftwareFoundation.Python."
-_PATIENCE: Final = 30.0  # seconds for cmd.exe
+_CMD_TIMEOUT: Final = 30.0  # seconds for cmd.exe
 
 _settled: Final[dict[str, str]] = {}
-_held: Final[list[IO[bytes]]] = []
+_open_files: Final[list[IO[bytes]]] = []
 
 
-def settle_folder(local: str) -> str:
-    """Return this program's folder in ``local``; the first call creates it there, or moves it there, if needed."""
-    if local in _settled:
-        return _settled[local]
-    folder, copies = os.path.join(local, _NAME), _list_private_copies(local)
+def settle_folder(local_app_data: str) -> str:
+    """Return this program's folder in ``local_app_data``; the first call creates it there, or moves it
+    there, if needed.
+    """
+    if local_app_data in _settled:
+        return _settled[local_app_data]
+    folder, copies = os.path.join(local_app_data, _NAME), _list_private_copies(local_app_data)
     if not copies and "\\windowsapps\\" in sys.base_prefix.lower() and not os.path.exists(folder):
-        _run_outside_package(f"mkdir {_NAME}", local)
+        _run_outside_package(f"mkdir {_NAME}", local_app_data)
     used = _choose_copy(folder, copies)
     if used and _PACKAGE.lower() not in (Settings.current().home or "").lower():  # the setting would lead nowhere
         # One rename, which fails if a file is open or the target exists: all of it moves, or nothing.
-        _run_outside_package(f'move /y "{os.path.relpath(used, local)}" .', local)
+        _run_outside_package(f'move /y "{os.path.relpath(used, local_app_data)}" .', local_app_data)
     if used:
         with suppress(OSError):  # if it is still there, no other process may move it while we use it
-            _held.append(open(os.path.join(used, "in-use"), "ab"))  # noqa: SIM115
-    used = _settled[local] = used if used and os.path.isdir(used) else folder
+            _open_files.append(open(os.path.join(used, "in-use"), "ab"))  # noqa: SIM115
+    used = _settled[local_app_data] = used if used and os.path.isdir(used) else folder
     for copy in filter(os.path.isdir, copies):
         warn(_describe_copy(copy, used, folder), BestPracticeWarning)
     return used
 
 
-def _list_private_copies(local: str) -> list[str]:
+def _list_private_copies(local_app_data: str) -> list[str]:
     """The redirected folders, most recently changed first."""
-    packages, changed = os.path.join(local, "Packages"), {}
+    packages, changed = os.path.join(local_app_data, "Packages"), {}
     with suppress(OSError):
         for name in os.listdir(packages):
             if name.startswith(_PACKAGE):
@@ -60,8 +62,8 @@ def _choose_copy(folder: str, copies: list[str]) -> str | None:
     """The copy that this Python sees in place of the folder, or the latest one if it sees nothing."""
     if not copies or not os.path.exists(folder):
         return next(iter(copies), None)
-    seen = os.path.realpath(folder)
-    return next((copy for copy in copies if os.path.realpath(copy) == seen), None)
+    resolved = os.path.realpath(folder)
+    return next((copy for copy in copies if os.path.realpath(copy) == resolved), None)
 
 
 def _describe_copy(copy: str, used: str, folder: str) -> str:
@@ -88,7 +90,7 @@ def _run_outside_package(command: str, directory: str) -> None:
             cwd=directory,
             input=b"",
             capture_output=True,
-            timeout=_PATIENCE,
+            timeout=_CMD_TIMEOUT,
             creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
             check=False,
         )

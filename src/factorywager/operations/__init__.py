@@ -96,7 +96,7 @@ class Operations(BaseOperations):
         offline: OfflineMiddleware | None = None,
         unlocker: Unlocker | None = None,
     ) -> None:
-        chain: list[Middleware] = [
+        stack: list[Middleware] = [
             AuditMiddleware(cache, audit),
             *map(GuardedMiddleware, links),
             ReservedServiceMiddleware(),
@@ -105,17 +105,17 @@ class Operations(BaseOperations):
         if observers != ():  # a list that is empty now may have some later
             from ..middleware.observers import ObserverMiddleware
 
-            chain.insert(0, ObserverMiddleware(observers))
+            stack.insert(0, ObserverMiddleware(observers))
         if cache is not None:
             from ..middleware.caching import CacheMiddleware
 
-            chain.append(CacheMiddleware(cache))
+            stack.append(CacheMiddleware(cache))
         if offline is not None:
-            chain.append(offline)
-        chain.append(HistoryMiddleware(history))
+            stack.append(offline)
+        stack.append(HistoryMiddleware(history))
         super().__init__(
             store,
-            MiddlewareStack(chain),
+            MiddlewareStack(stack),
             timeout=timeout,
             interactive=interactive,
             strict=strict,

@@ -41,8 +41,8 @@ def get_or_create(operations: Operations, ref: Ref, make: Callable[[], Secret]) 
     .. versionadded:: 1.4
     """
     stored = yield from operations.get_or_create(ref, make)
-    again = yield from operations.require(ref)
-    if not _is_same(operations, ref, again, stored):
+    reread = yield from operations.require(ref)
+    if not _is_same(operations, ref, reread, stored):
         stored.wipe()
         raise operations.error(
             PlatformError, "verification failed: the store returned a different value from the one written", ref

@@ -29,8 +29,8 @@ class DryRunOperations(Operations):
     .. versionadded:: 1.4
     """
 
-    def __init__(self, store: Store | StoreChoice, **conditions: Any) -> None:
-        super().__init__(store, **conditions)
+    def __init__(self, store: Store | StoreChoice, **settings: Any) -> None:
+        super().__init__(store, **settings)
         self.caller = self.caller._replace(rehearsing=True)
 
     def _run_operation(
@@ -38,10 +38,10 @@ class DryRunOperations(Operations):
         verb: Verb,
         service: str | None,
         names: tuple[str, ...],
-        act: Callable[[Store, Terms, *Ts], Flow[T]],
+        action: Callable[[Store, Terms, *Ts], Flow[T]],
         *args: *Ts,
     ) -> Flow[T]:
         def act_dry_run(store: Store, terms: Terms, *args: *Ts) -> Flow[T]:
-            return act(cast("Store", DryRunStore(store)), terms, *args)
+            return action(cast("Store", DryRunStore(store)), terms, *args)
 
-        return super()._run_operation(verb, service, names, act_dry_run if verb in _DRY_RUN_VERBS else act, *args)
+        return super()._run_operation(verb, service, names, act_dry_run if verb in _DRY_RUN_VERBS else action, *args)

@@ -43,10 +43,10 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
     if version is None:
         value = yield from operations.require(ref)
     else:
-        kept = yield from operations.get_version(ref, version)
-        if kept is None:
+        previous = yield from operations.get_version(ref, version)
+        if previous is None:
             raise operations.missing(ref, f", or it has no version {version}")
-        value = kept
+        value = previous
     return value if field is None else select_field(operations, ref, value, field)
 
 
@@ -92,7 +92,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
                 ConflictError,
                 "circular reference",
                 reference.ref,
-                hint="store the actual value in one of these secrets: " + ", ".join(str(one.ref) for one in seen),
+                hint="store the actual value in one of these secrets: " + ", ".join(str(each.ref) for each in seen),
             )
         seen.append(reference)
         check_reachable(operations, reference.ref.service)

@@ -164,8 +164,10 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
             modified = entries.get(ref)
             for at, each in enumerate(_iter_leaks(fields)):
                 moment = datetime.fromtimestamp(each["found"], UTC)
-                then = each.get("set")  # earlier versions did not write it
-                is_same = modified is None or (modified <= moment if then is None else modified.timestamp() == then)
+                recorded_time = each.get("set")  # earlier versions did not write it
+                is_same = modified is None or (
+                    modified <= moment if recorded_time is None else modified.timestamp() == recorded_time
+                )
                 is_open = ref in entries and at == 0 and is_same
                 date = None if is_open else modified
                 found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, _fingerprint(each)))
@@ -188,20 +190,21 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
         terms = operations.terms()
         found: list[Leak] = []
         for ref, fields in (yield from _read_leak_entries(vault, terms)):
-            now = yield from operations.stored().get_readable(ref.service, [ref.name])
+            current = yield from operations.stored().get_readable(ref.service, [ref.name])
             changed = None
             for at, each in enumerate(_iter_leaks(fields)):
-                mark = _fingerprint(each)
-                is_open = ref.name in now.unreadable or (
-                    ref.name in now and (yield from _is_current(operations, ref, now[ref.name], each, is_latest=not at))
+                fingerprint = _fingerprint(each)
+                is_open = ref.name in current.unreadable or (
+                    ref.name in current
+                    and (yield from _is_current(operations, ref, current[ref.name], each, is_latest=not at))
                 )
                 if not is_open and changed is None:
                     infos = yield from operations.list(ref.service)
                     changed = next((info.modified for info in infos if info.name == ref.name), None)
                 moment = datetime.fromtimestamp(each["found"], UTC)
                 date = None if is_open else changed
-                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, mark))
-            for value in now.values():
+                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, fingerprint))
+            for value in current.values():
                 value.wipe()
         key = yield from vault.get(_KEY, terms)
         revoked = yield from _read_revocations(vault, terms)
@@ -234,12 +237,14 @@ def record_revocation(
         names = [fingerprints.of_value(value) for value in values]
         yield from vault.set_many(REVOKED, {name: Secret(fields) for name in names}, terms, Options())
         others = yield from _read_revocations(vault, terms)
-        own = sorted((fields["at"], name) for name, fields in others.items() if Ref(*fields["entry"]) == ref)
-        yield from vault.delete_many(REVOKED, [name for _, name in own[:-_MAX_REVOKED]], terms)
+        revocations = sorted((fields["at"], name) for name, fields in others.items() if Ref(*fields["entry"]) == ref)
+        yield from vault.delete_many(REVOKED, [name for _, name in revocations[:-_MAX_REVOKED]], terms)
 
         def change(fields: dict[str, Any]) -> None:
-            mark = _fingerprint(fields)
-            if any(_matches(mark, value) for value in values) or mark in [leak.fingerprint for leak in lost]:
+            fingerprint = _fingerprint(fields)
+            if any(_matches(fingerprint, value) for value in values) or fingerprint in [
+                leak.fingerprint for leak in lost
+            ]:
                 fields["revoked"] = now
 
         yield from _update_leaks(vault, ref, change, terms)
@@ -256,17 +261,17 @@ def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
     def write(vault: VaultStore) -> Flow[int]:
         terms = operations.terms()
         revoked = yield from _read_revocations(vault, terms)
-        own = {name: fields["at"] for name, fields in revoked.items() if Ref(*fields["entry"]) == ref}
+        revocations = {name: fields["at"] for name, fields in revoked.items() if Ref(*fields["entry"]) == ref}
         record = yield from vault.get(_record_ref(ref), terms)
         leaked = [
             each["revoked"]
             for each in (() if record is None else _iter_leaks(_parse_record(record)))
             if "revoked" in each
         ]
-        latest = max([*own.values(), *leaked], default=None)
+        latest = max([*revocations.values(), *leaked], default=None)
         if latest is None:
             return 0
-        names = [name for name, at in own.items() if at == latest]
+        names = [name for name, at in revocations.items() if at == latest]
         yield from vault.delete_many(REVOKED, names, terms)
 
         def change(fields: dict[str, Any]) -> None:
@@ -296,7 +301,7 @@ def clear_revocation(operations: BaseOperations, ref: Ref) -> Flow[None]:
     return _with_records(operations, write)
 
 
-def move(operations: BaseOperations, ref: Ref, there: BaseOperations, copy: Ref) -> Flow[None]:
+def move(operations: BaseOperations, ref: Ref, target_operations: BaseOperations, target: Ref) -> Flow[None]:
     """Move the records of an entry's leaks to the entry that has its values now.
 
     .. versionadded:: 1.4
@@ -310,14 +315,18 @@ def move(operations: BaseOperations, ref: Ref, there: BaseOperations, copy: Ref)
 
     def write(vault: VaultStore) -> Flow[None]:
         yield from _ensure_vault(vault, terms)
-        own = yield from vault.get(_record_ref(copy), terms)
-        merged = fields if own is None else _parse_record(own)
-        there = [(each["where"], each["found"]) for each in _iter_leaks(merged)]
-        more = [_strip_history(each) for each in _iter_leaks(fields) if (each["where"], each["found"]) not in there]
+        existing = yield from vault.get(_record_ref(target), terms)
+        merged = fields if existing is None else _parse_record(existing)
+        target_operations = [(each["where"], each["found"]) for each in _iter_leaks(merged)]
+        more = [
+            _strip_history(each)
+            for each in _iter_leaks(fields)
+            if (each["where"], each["found"]) not in target_operations
+        ]
         merged["before"] = [*merged.get("before", ()), *more]
-        yield from vault.set(_record_ref(copy), Secret(json.dumps(merged)), terms, Options())
+        yield from vault.set(_record_ref(target), Secret(json.dumps(merged)), terms, Options())
 
-    yield from _with_records(there, write)
+    yield from _with_records(target_operations, write)
     yield from _with_records(operations, lambda vault: vault.delete_many(RECORD_KIND, [_record_ref(ref).name], terms))
 
 
@@ -350,14 +359,14 @@ def write_checklist(operations: BaseOperations, record: Secret) -> Flow[None]:
     return _with_records(operations, write)
 
 
-def _with_records(operations: BaseOperations, act: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
+def _with_records(operations: BaseOperations, action: Callable[[VaultStore], Flow[T]]) -> Flow[T]:
     """Call a function with the vault that holds the leak records of the store in use."""
     yield from operations.serving(operations.terms())  # which gives the store its name
-    keeper = KeyStore(operations)
-    vault = open_record_vault((yield from find_record_directory(RECORD_KIND, keeper, operations.terms())), keeper)
+    key_store = KeyStore(operations)
+    vault = open_record_vault((yield from find_record_directory(RECORD_KIND, key_store, operations.terms())), key_store)
     try:
         with explain_vault_errors("the leak records", vault.home, "you lose the list of leaked secrets"):
-            return (yield from act(vault))
+            return (yield from action(vault))
     finally:
         vault.close()
 
@@ -383,15 +392,15 @@ def _ensure_vault(vault: VaultStore, terms: Terms) -> Flow[None]:
 def _read_leak_entries(vault: VaultStore, terms: Terms) -> Flow[list[tuple[Ref, dict[str, Any]]]]:
     """Every record of leaks, with its entry."""
     names = [info.name for info in (yield from vault.list(RECORD_KIND, terms))]
-    held = yield from vault.get_many(RECORD_KIND, names, terms)
-    return [(Ref(*json.loads(name)), _parse_record(record)) for name, record in sorted(held.items())]
+    records = yield from vault.get_many(RECORD_KIND, names, terms)
+    return [(Ref(*json.loads(name)), _parse_record(record)) for name, record in sorted(records.items())]
 
 
 def _read_revocations(vault: VaultStore, terms: Terms) -> Flow[dict[str, dict[str, Any]]]:
     """The records of revoked values, by fingerprint."""
     names = [info.name for info in (yield from vault.list(REVOKED, terms)) if info.name != _KEY.name]
-    held = yield from vault.get_many(REVOKED, names, terms)
-    return {name: _parse_record(record, REVOKED_FORMAT) for name, record in held.items()}
+    records = yield from vault.get_many(REVOKED, names, terms)
+    return {name: _parse_record(record, REVOKED_FORMAT) for name, record in records.items()}
 
 
 def _update_leaks(vault: VaultStore, ref: Ref, change: Callable[[dict[str, Any]], None], terms: Terms) -> Flow[None]:
@@ -405,14 +414,14 @@ def _update_leaks(vault: VaultStore, ref: Ref, change: Callable[[dict[str, Any]]
     yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
 
 
-def _parse_record(record: Secret, form: StoredFormat = FORMAT) -> dict[str, Any]:
+def _parse_record(record: Secret, stored_format: StoredFormat = FORMAT) -> dict[str, Any]:
     """The contents of a record.
 
     Raises:
         UnavailableError: a later version wrote it.
     """
     fields: dict[str, Any] = json.loads(record.reveal())
-    form.check_version(fields.get("format"))
+    stored_format.check_version(fields.get("format"))
     return fields
 
 
@@ -444,10 +453,10 @@ def _try_decrypt(operations: BaseOperations, ref: Ref, stored: Secret) -> Flow[S
 
 
 def _fingerprint_value(fingerprints: Fingerprints, value: Secret, stored: Secret) -> dict[str, str | None]:
-    marks: dict[str, str | None] = {"value": fingerprints.of_value(value)}
+    fields: dict[str, str | None] = {"value": fingerprints.of_value(value)}
     if is_protected(stored):
-        marks |= {"stored": fingerprints.of_value(stored), "protection": _find_key_id(stored)}
-    return marks
+        fields |= {"stored": fingerprints.of_value(stored), "protection": _find_key_id(stored)}
+    return fields
 
 
 def _matches_stored(fields: Mapping[str, Any], stored: Secret) -> bool:

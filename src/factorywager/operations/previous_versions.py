@@ -70,32 +70,35 @@ def find_previous_versions(
     .. versionadded:: 1.4
     """
     operations = operations.internally("searched for earlier values").stored()
-    lost = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
+    closed_leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
     found: list[PreviousVersion] = []
     unasked: set[Ref] = set()
     for service in sorted({ref.service for ref in refs}):
         names = sorted(ref.name for ref in refs if ref.service == service)
-        formers = yield from operations.administer(Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names)
-        if formers is None:
-            wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in lost)]
+        versions = yield from operations.administer(
+            Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names
+        )
+        if versions is None:
+            wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in closed_leaks)]
             unasked |= {Ref(service, name) for name in names if name not in wanted}
-            formers = yield from _read_one_by_one(operations, service, wanted)
-        for name, version, stored in formers:
+            versions = yield from _read_one_by_one(operations, service, wanted)
+        for name, version, stored in versions:
             ref = Ref(service, name)
             if stored is None or (is_protected(stored) and not decrypts):
                 found.append(PreviousVersion(ref, None, version, None))
                 continue
             value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
             leak = next(
-                (each for each in lost if each.ref == ref and (each.matches(value) or each.matches(stored))), None
+                (each for each in closed_leaks if each.ref == ref and (each.matches(value) or each.matches(stored))),
+                None,
             )
             is_revoked = leak is None and known.is_revoked(value)
             if revoked or not is_revoked:
                 found.append(PreviousVersion(ref, value, version, leak, is_revoked))
             else:
                 value.wipe()
-    kept = [each.leak for each in found]
-    found += [PreviousVersion(leak.ref, None, None, leak) for leak in lost if leak not in kept]
+    matched = [each.leak for each in found]
+    found += [PreviousVersion(leak.ref, None, None, leak) for leak in closed_leaks if leak not in matched]
     return PreviousVersions(found, unasked)
 
 

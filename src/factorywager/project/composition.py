@@ -34,10 +34,10 @@ class Composer:
 
     def complete(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
         """Compose each value after its inputs.  Manifest validation has already rejected cycles."""
-        texts = {
+        templates = {
             name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
         }
-        needs = {name: set(list_inputs(text)) for name, text in texts.items()}
+        needs = {name: set(list_inputs(text)) for name, text in templates.items()}
         size = 0  # total length: it can double with each value that uses the previous one twice
         for name in sort_by_inputs(needs):
             try:
@@ -54,10 +54,10 @@ class Composer:
     ) -> ValueOutcome:
         values = {}
         for name in sorted(names):
-            inner = outcomes[name]
-            if inner.value is None:
-                return self._explain_missing_input(declaration, inner)
-            with inner.value.bytes as view:
+            dependency = outcomes[name]
+            if dependency.value is None:
+                return self._explain_missing_input(declaration, dependency)
+            with dependency.value.bytes as view:
                 text = bytes(view)
             try:
                 values[name] = text.decode()
@@ -66,23 +66,26 @@ class Composer:
                 return ValueOutcome(declaration, ValueStatus.INVALID, None, None, (), problem)
         return self._validate(declaration, Secret(compose_value(declaration.compose, values)), "compose", ())
 
-    def _explain_missing_input(self, declaration: Declaration, inner: ValueOutcome) -> ValueOutcome:
+    def _explain_missing_input(self, declaration: Declaration, dependency: ValueOutcome) -> ValueOutcome:
         """Return the outcome of a composed value that has an input without a value."""
-        match inner.status:
+        match dependency.status:
             case ValueStatus.FAILED:
-                problem = (
-                    f"it depends on {inner.name}, which {'is protected' if inner.is_protected else 'could not be read'}"
-                )
-                return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, inner.error)
+                problem = f"it depends on {dependency.name}, which {'is protected' if dependency.is_protected else 'could not be read'}"
+                return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, dependency.error)
             case ValueStatus.INVALID:
                 return ValueOutcome(
-                    declaration, ValueStatus.INVALID, None, None, (), f"it depends on {inner.name}, which is invalid"
+                    declaration,
+                    ValueStatus.INVALID,
+                    None,
+                    None,
+                    (),
+                    f"it depends on {dependency.name}, which is invalid",
                 )
             case ValueStatus.WOULD_GENERATE | ValueStatus.WOULD_ASK | ValueStatus.WOULD_LEASE:
-                how = _PENDING_ACTIONS[inner.status]
-                problem = f"it depends on {inner.name}, which would be {how}"
-                return ValueOutcome(declaration, inner.status, None, None, (), problem)
-        return self._report_missing(declaration, (), f"it depends on {inner.name}, which is missing")
+                action = _PENDING_ACTIONS[dependency.status]
+                problem = f"it depends on {dependency.name}, which would be {action}"
+                return ValueOutcome(declaration, dependency.status, None, None, (), problem)
+        return self._report_missing(declaration, (), f"it depends on {dependency.name}, which is missing")
 
 
 _PENDING_ACTIONS = {

@@ -99,8 +99,8 @@ def check_declared(manifest: Manifest, names: Iterable[str]) -> None:
 
 
 def _suggest_choices(name: str, known: Iterable[str]) -> str:
-    every = list(known)
+    choices = list(known)
     from .manifest.problem import suggest_similar
 
-    near = suggest_similar(name, every)
-    return near or (f"choose from: {', '.join(every)}" if every else "the manifest does not declare any")
+    suggestion = suggest_similar(name, choices)
+    return suggestion or (f"choose from: {', '.join(choices)}" if choices else "the manifest does not declare any")

@@ -59,12 +59,12 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
 def find_key(*, create: bool = False) -> bytes | None:
     """Return the key in the user's home or, if that is missing or read-only, in the temporary directory."""
     temporary = os.environ.get("TMPDIR") or "/tmp"  # noqa: S108 - the folder in it is checked
-    spare = None
+    fallback = None
     if sys.platform != "win32":
-        spare = f"{temporary}/factorywager-{os.geteuid()}"
-    for directory in filter(None, (state_directory(), spare)):
+        fallback = f"{temporary}/factorywager-{os.geteuid()}"
+    for directory in filter(None, (state_directory(), fallback)):
         try:
-            if create and directory == spare:
+            if create and directory == fallback:
                 make_directory(directory)  # which rejects one that another user has planted
             if (key := read_key(directory, create=create)) is not None:
                 return key
@@ -90,8 +90,8 @@ def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, Varia
         groups.setdefault(origin, []).append(_hash(key, name, variables[name]))
     now = time.time_ns() // 1_000_000
     fields = [
-        f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{when or now}.{''.join(hashes)}"
-        for (kind, service, choice, when), hashes in groups.items()
+        f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{timestamp or now}.{''.join(hashes)}"
+        for (kind, service, choice, timestamp), hashes in groups.items()
     ]
     return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_MAX_LENGTH]}
 
@@ -104,8 +104,8 @@ def read_record(environment: Mapping[str, str]) -> dict[str, VariableOrigin]:
     known: dict[str, VariableOrigin] = {}
     try:
         for group in groups:
-            kind, service, choice, when, hashes = group.split(".")
-            origin = (kind, os.fsdecode(bytes.fromhex(service)), os.fsdecode(bytes.fromhex(choice)), int(when))
+            kind, service, choice, timestamp, hashes = group.split(".")
+            origin = (kind, os.fsdecode(bytes.fromhex(service)), os.fsdecode(bytes.fromhex(choice)), int(timestamp))
             known |= {hashes[at : at + 2 * _HASH_SIZE]: origin for at in range(0, len(hashes), 2 * _HASH_SIZE)}
     except ValueError:
         pass  # the rest was cut off

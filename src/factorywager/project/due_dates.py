@@ -22,9 +22,9 @@ def find_due_dates(outcomes: Mapping[str, ValueOutcome], sources: ProjectSources
         if not outcome.is_present or not has_policy(declaration):
             continue
         info = yield from find_entry_info(outcome, sources, listed)
-        when = compute_due_date(declaration, info and (info.modified or info.created), info and info.expires)
-        if when is not None:
-            found[name] = when
+        due = compute_due_date(declaration, info and (info.modified or info.created), info and info.expires)
+        if due is not None:
+            found[name] = due
     return found
 
 

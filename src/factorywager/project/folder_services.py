@@ -39,8 +39,8 @@ def list_current_services(load: Callable[[], Project]) -> Sequence[str]:
     """
     if declared := list_declared_services(get_current_directory(), load):
         return declared
-    own = find_folder_service(get_current_directory())
-    return () if own is None else (own,)
+    service = find_folder_service(get_current_directory())
+    return () if service is None else (service,)
 
 
 def list_declared_services(folder: str, load: Callable[[], Project]) -> Sequence[str]:

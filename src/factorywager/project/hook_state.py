@@ -138,9 +138,9 @@ class HookState(NamedTuple):
     def describe_changes(self, before: HookState) -> list[str]:
         """The messages for the shell about changes; none for a value that is loaded again unchanged."""
         loaded = [name for name, each in self.hashes.items() if before.hashes.get(name) != each]
-        gone = [name for name in before.hashes if name not in self.hashes]
-        changes = (("loaded", loaded), ("unloaded", gone))
-        return [f"factorywager: {what} {', '.join(names)}" for what, names in changes if names]
+        unloaded = [name for name in before.hashes if name not in self.hashes]
+        changes = (("loaded", loaded), ("unloaded", unloaded))
+        return [f"factorywager: {verb} {', '.join(names)}" for verb, names in changes if names]
 
 
 def encrypt_former_values(values: Mapping[str, str], key: bytes) -> str:
@@ -159,12 +159,12 @@ def _serialize(values: Mapping[str, str]) -> bytes:
 
 def list_oversized(values: Mapping[str, str]) -> list[str]:
     """Return the variables to drop, longest first, so that the others fit into a state."""
-    left = sum(map(len, values.values())) - _MAX_FORMER_LENGTH
+    excess = sum(map(len, values.values())) - _MAX_FORMER_LENGTH
     longest = []
     for name in sorted(values, key=lambda name: -len(values[name])):
-        if left > 0:
+        if excess > 0:
             longest.append(name)
-            left -= len(values[name])
+            excess -= len(values[name])
     return longest
 
 

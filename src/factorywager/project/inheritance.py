@@ -89,7 +89,9 @@ class InheritedEnvironment:
         names: set[str] = set()
         for each in (resolver, *resolver.open_members()):
             declarations = each.manifest.declarations
-            names.update(declarations, (one.file.variable for one in declarations.values() if one.file))
+            names.update(
+                declarations, (declaration.file.variable for declaration in declarations.values() if declaration.file)
+            )
             names.update(name for layout in each.dotenv.layouts for file in layout.files for name in file.lines)
         return [*self.replaceable & ({name.upper() for name in names} if os.name == "nt" else names)]
 
@@ -111,10 +113,10 @@ class InheritedEnvironment:
             if _may_reuse(quiet, outcome, origins[name]):
                 info = (yield from quiet.find_info(outcome, listed)) if outcome.is_protected else None
                 is_changed = info and info.modified and info.modified.timestamp() * 1000 > origins[name][3] + 1
-                if not is_changed and (earlier := read_inherited(outcome.declaration, self._environment)):
+                if not is_changed and (inherited := read_inherited(outcome.declaration, self._environment)):
                     wipe_outcomes({name: outcome})
                     problem = None if outcome.is_protected or outcome.error is None else outcome.problem
-                    found[name] = earlier._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
+                    found[name] = inherited._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
             elif outcome.status is ValueStatus.DEFAULTED:
                 wipe_outcomes({name: found.pop(name)})  # a prompt may come first
         return {name: each for name, each in found.items() if each.value is not None}
@@ -145,21 +147,26 @@ def record_values(
     resolver: Resolver | None,
     settings: Collection[str] = (),
     modes: Collection[str] = (),
-    when: int = 0,
+    timestamp: int = 0,
 ) -> dict[str, str]:
     """Return the record, and ``WSLENV``, for this process's environment with these values; call it before adding them.
 
     Args:
         resolver: of their project, if they have one.
         settings, modes: those of the variables that are settings; see `DotenvDelivery.modes`.
-        when: see `VariableOrigin`.
+        timestamp: see `VariableOrigin`.
     """
     before = InheritedEnvironment(os.environ) if resolver is None else resolver.inheritance
     service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
     origins = {name: each for name, each in before.origins.items() if name in os.environ}
     for name, value in values.items():
         if before.own.get(name) != value and name not in EXTENDED_VARIABLES:
-            origins[name] = (SETTING if name in settings else DECLARED if service else GIVEN, service, choice, when)
+            origins[name] = (
+                SETTING if name in settings else DECLARED if service else GIVEN,
+                service,
+                choice,
+                timestamp,
+            )
     variables = {
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
     }
@@ -194,7 +201,7 @@ def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin
     if outcome.error is not None and outcome.is_protected:
         is_own_entry = (outcome.error.service or "").startswith(manifest.service)
         return service == manifest.service or (bool(service) and not is_own_entry)
-    kinds = [manifest.sources[link.source]["kind"] for link in outcome.declaration.chain]
+    kinds = [manifest.sources[item.source]["kind"] for item in outcome.declaration.chain]
     if outcome.name not in resolver.dotenv.by_name and not (
         "env" in kinds and _PER_RUN_KINDS.isdisjoint(kinds[: kinds.index("env")])
     ):

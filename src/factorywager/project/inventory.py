@@ -105,10 +105,10 @@ class Inventory:
         if place.source is None:
             outcomes = yield from resolver.resolve_all([name], callers_first=place.kind == "env")
             return outcomes[name].value
-        answer = yield from place.source.read([place.declaration], Deadline(resolver.operations.timeout))
-        for error in answer.failures.values():
+        result = yield from place.source.read([place.declaration], Deadline(resolver.operations.timeout))
+        for error in result.failures.values():
             raise error
-        return answer.values.get(name)
+        return result.values.get(name)
 
     def close(self) -> None:
         for resolver in self.resolvers[1:]:
@@ -147,31 +147,31 @@ class Inventory:
             if each.compose is None and (names is None or name in names)
         ]
         found = {each.variable: list(_find_caller_value(resolver, each)) for each in wanted}
-        asked = [resolver.dotenv.skip_stale(each) for each in wanted]
+        to_query = [resolver.dotenv.skip_stale(each) for each in wanted]
         if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED:
-            asked = yield from _find_forwarded(resolver, asked, found)
-            asked = asked if is_selected else []  # the rest stays on the forwarding machine
+            to_query = yield from _find_forwarded(resolver, to_query, found)
+            to_query = to_query if is_selected else []  # the rest stays on the forwarding machine
         by_source: dict[tuple[str, str], list[ValueLocation]] = {}
         sources = resolver.open_sources()
-        for name in dict.fromkeys(link.source for each in asked for link in each.chain):
-            users = [each for each in asked if any(link.source == name for link in each.chain)]
-            for place in (yield from self._ask_source(resolver, sources[name], users, deadline)):
+        for name in dict.fromkeys(item.source for each in to_query for item in each.chain):
+            declarations = [each for each in to_query if any(item.source == name for item in each.chain)]
+            for place in (yield from self._ask_source(resolver, sources[name], declarations, deadline)):
                 by_source.setdefault((name, place.variable), []).append(place)
-        for each in asked:
+        for each in to_query:
             found[each.variable] += [
-                at for link in each.chain for at in by_source.get((link.source, each.variable), ())
+                location for item in each.chain for location in by_source.get((item.source, each.variable), ())
             ]
         for each in wanted:
             places = [*found[each.variable], *_find_lines(resolver, each)]
             used = yield from _choose_used(resolver, places)
-            self._add([at._replace(is_used=at is used, is_selected=is_selected) for at in places])
+            self._add([location._replace(is_used=location is used, is_selected=is_selected) for location in places])
 
     def _ask_source(
         self, resolver: Resolver, source: Source, wanted: Sequence[Declaration], deadline: Deadline
     ) -> Flow[list[ValueLocation]]:
         """Return the places that one source has for these declarations."""
-        named = resolver.manifest.sources[source.name]["kind"]
-        kind = cast("PlaceKind", named if named in READ_ONLY_KINDS else "store")
+        declared_kind = resolver.manifest.sources[source.name]["kind"]
+        kind = cast("PlaceKind", declared_kind if declared_kind in READ_ONLY_KINDS else "store")
 
         def describe(each: Declaration, error: FactoryWagerError | None = None) -> ValueLocation:
             place = ValueLocation(each, kind, source.place(each), resolver, source)
@@ -184,15 +184,15 @@ class Inventory:
             rest = wanted
             if isinstance(source, StoreSource):
                 rest = [each for each in wanted if each.foreign_entry is not None]
-                own = [each for each in wanted if each.foreign_entry is None]
-                places = yield from self._find_entries(resolver, source, own, deadline)
+                own_entries = [each for each in wanted if each.foreign_entry is None]
+                places = yield from self._find_entries(resolver, source, own_entries, deadline)
             if rest:
-                answer = yield from source.read(rest, deadline)
-                for value in answer.values.values():
+                result = yield from source.read(rest, deadline)
+                for value in result.values.values():
                     value.wipe()
-                present = answer.values.keys() | answer.failures.keys()
+                present = result.values.keys() | result.failures.keys()
                 places += [
-                    describe(each, answer.failures.get(each.variable)) for each in rest if each.variable in present
+                    describe(each, result.failures.get(each.variable)) for each in rest if each.variable in present
                 ]
         except CanceledError:
             raise
@@ -298,8 +298,8 @@ def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[ValueL
     """Yield the dotenv files that have a value of their own for a variable."""
     name = declaration.variable
     if (layout := resolver.dotenv.by_name.get(name)) is not None:
-        home = layout.find_primary_file(name)
-        for file in filter(None, (home, *layout.find_other_files(name, home))):
+        primary = layout.find_primary_file(name)
+        for file in filter(None, (primary, *layout.find_other_files(name, primary))):
             if not file.lines[name].is_moved and not is_sample(layout, file.lines[name]):
                 yield ValueLocation(declaration, "dotenv", file.path, resolver)
 
@@ -310,9 +310,9 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
         return None
     declaration = places[0].declaration
     layout = resolver.dotenv.by_name.get(declaration.variable)
-    home = None if layout is None else layout.find_primary_file(declaration.variable)
-    line = next((each for each in places if home is not None and each.description == home.path), None)
-    optional = {link.source for link in declaration.chain if link.goes_on}
+    primary = None if layout is None else layout.find_primary_file(declaration.variable)
+    line = next((each for each in places if primary is not None and each.description == primary.path), None)
+    optional = {item.source for item in declaration.chain if item.goes_on}
     usable = [
         each
         for each in places
@@ -324,16 +324,16 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
     )
     if not usable or (is_decided and resolver.dotenv.read_caller_value(declaration.variable) is None):
         return line
-    own = usable[0]
+    first = usable[0]
     team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)
-    if team is not None and team.operations is not None and own.operations and own.operations.name != "team":
+    if team is not None and team.operations is not None and first.operations and first.operations.name != "team":
         from .team_copies import TeamCopies
 
-        copies = TeamCopies(resolver.manifest, own.operations, team.operations, Settings.current().named_store)
+        copies = TeamCopies(resolver.manifest, first.operations, team.operations, Settings.current().named_store)
         for pair in copies.list_pairs(declaration):
-            if (pair.own, pair.team) == (own.ref, team.ref) and (yield from copies.is_outdated(pair)):
+            if (pair.own, pair.team) == (first.ref, team.ref) and (yield from copies.is_outdated(pair)):
                 return team
-    return own
+    return first
 
 
 def _is_shadowed(entry: str) -> bool:

@@ -63,12 +63,12 @@ def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modi
     current = _read_record(path)
     if (record := current or _read_record(path + _WRITTEN_SUFFIX)) is None:
         return "unknown"
-    now, team_now = (float("inf") if each is None else each.timestamp() for each in (modified, team_modified))
-    if now < record[0] or team_now < record[1]:
+    own_time, team_time = (float("inf") if each is None else each.timestamp() for each in (modified, team_modified))
+    if own_time < record[0] or team_time < record[1]:
         return "unknown"
-    if current is not None and now == record[0]:
-        return "neither" if team_now == record[1] else "team"
-    return "own" if team_now == record[1] else "unknown"
+    if current is not None and own_time == record[0]:
+        return "neither" if team_time == record[1] else "team"
+    return "own" if team_time == record[1] else "unknown"
 
 
 def _read_record(path: str) -> tuple[float, float] | None:

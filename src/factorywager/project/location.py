@@ -90,11 +90,13 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     paths = _list_dotenv_files(folders, parents)
     if not any(os.path.basename(path) in USUAL_DOTENV for path in paths):
         try:
-            main, name = os.path.split(resolve_git_file(os.path.join(top, ".git")) or "")
+            main_worktree, name = os.path.split(resolve_git_file(os.path.join(top, ".git")) or "")
         except OSError:  # it is a directory
-            main = name = ""
+            main_worktree = name = ""
         if name == ".git":
-            paths += _list_dotenv_files(*([main + each[len(top) :] for each in some] for some in (folders, parents)))
+            paths += _list_dotenv_files(
+                *([main_worktree + each[len(top) :] for each in group] for group in (folders, parents))
+            )
     return next(filter(_is_imported, paths), None)
 
 

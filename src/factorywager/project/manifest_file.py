@@ -68,10 +68,10 @@ class ManifestChange(NamedTuple):
 
     def undo(self, *, rehearse: bool = False) -> Literal["restored", "removed", "kept", "untouched"]:
         """Undo `write`; a file that another program has changed since is kept."""
-        now = read_if_exists(self.path, _KIND)
-        if now is None or now == self.before:
+        current = read_if_exists(self.path, _KIND)
+        if current is None or current == self.before:
             return "untouched"
-        if now != self.after:
+        if current != self.after:
             return "kept"
         if self.before is None:
             if not rehearse:
@@ -161,11 +161,11 @@ class ManifestFile(NamedTuple):
             hint = f"add a [secrets.{next(iter(declarations))}] table manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
-    def plan_request_rule(self, variable: str, request: str, at: str = "") -> ManifestChange:
+    def plan_request_rule(self, variable: str, request: str, position: str = "") -> ManifestChange:
         """The change that lets one more request carry a variable's value.
 
         Args:
-            at: the line and column of the variable's `requests` in this file; empty if it has none.
+            position: the line and column of the variable's `requests` in this file; empty if it has none.
 
         Raises:
             ConflictError: nothing can be added to it as it is written.
@@ -173,7 +173,7 @@ class ManifestFile(NamedTuple):
         tree = parse_manifest(self.raw, self.path)
         assert isinstance(tree, ValueTree)  # it is part of a project that was compiled
         table = (*self.below, "secrets", variable)
-        lists = [path for path, place in tree.places.items() if f"{place.line}:{place.column}" == at]
+        lists = [path for path, place in tree.places.items() if f"{place.line}:{place.column}" == position]
         try:
             if lists:
                 return self.plan_change(append_to_list(self.text, cast("tuple[str, ...]", lists[0]), request))

@@ -151,21 +151,21 @@ class ManifestSearch:
 
     def _read_main_manifest(self, directory: str) -> ValueTree | None:
         """A directory's main manifest, which has one of two names."""
-        own = self._read(os.path.join(directory, MANIFEST_NAME))
-        project = self._read(os.path.join(directory, PYPROJECT))
+        manifest = self._read(os.path.join(directory, MANIFEST_NAME))
+        pyproject = self._read(os.path.join(directory, PYPROJECT))
         table = None
-        if project is not None:
-            tool = project.values.get(_TABLE[0])
+        if pyproject is not None:
+            tool = pyproject.values.get(_TABLE[0])
             table = tool.get(_TABLE[1]) if isinstance(tool, Mapping) else None
         if not isinstance(table, Mapping):
-            return own
-        assert project is not None
-        if own is not None:
+            return manifest
+        assert pyproject is not None
+        if manifest is not None:
             raise ConflictError(
                 f"{directory} has both {MANIFEST_NAME} and a [tool.factorywager] table in {PYPROJECT}",
                 hint="merge the two and keep only one",
             )
-        return project.subtree(*_TABLE)
+        return pyproject.subtree(*_TABLE)
 
     def _expand_extends(self, directory: str, tree: ValueTree) -> Iterator[ManifestLayer]:
         """A manifest after all that it extends; each only once, so that a diamond is read once."""
@@ -212,16 +212,20 @@ class ManifestSearch:
         if path not in self._trees:
             self.considered.append(path)
             raw = read_owned(path, MAX_MANIFEST_BYTES + 1, _FAILURES, found_from=self._start if in_checkout else None)
-            shown = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
+            display_name = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
                 committed = None if os.path.basename(path) == LOCAL_MANIFEST_NAME else self.branch.read(path)
                 if committed is not None:
-                    raw, shown = committed, f"{self.branch.name}:{self.branch.name_file(path).partition(':')[2]}"
-            tree = None if raw is None else parse_manifest(raw, shown)
+                    raw, display_name = committed, f"{self.branch.name}:{self.branch.name_file(path).partition(':')[2]}"
+            tree = None if raw is None else parse_manifest(raw, display_name)
             if isinstance(tree, ManifestProblem):
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):
                     self.problems.append(tree)
-                tree = ValueTree(shown, {}, {(): FilePlace(shown)}) if os.path.basename(path) != PYPROJECT else None
+                tree = (
+                    ValueTree(display_name, {}, {(): FilePlace(display_name)})
+                    if os.path.basename(path) != PYPROJECT
+                    else None
+                )
             self._trees[path] = tree
         return self._trees[path]
 

@@ -39,15 +39,15 @@ def match_pattern(pattern: str, text: str) -> bool:
     if _is_quick(pattern, len(text)):
         return re.search(pattern, text) is not None
     try:
-        answer = _match_in_child(pattern, text)
+        output = _match_in_child(pattern, text)
     except (PlatformError, DeadlineError) as error:
         raise InvalidValueError(f"could not be checked against its pattern ({error})") from None
-    if answer not in (b"0", b"1"):
+    if output not in (b"0", b"1"):
         raise InvalidValueError(
             f"could not be checked: matching its pattern took more than {TIME_LIMIT} s (avoid nested repetition such "
             f"as `(a+)*`)"
         )
-    return answer == b"1"
+    return output == b"1"
 
 
 def _is_quick(pattern: str, size: int) -> bool:
@@ -72,4 +72,4 @@ def _match_in_child(pattern: str, text: str) -> bytes:
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
     command = Command(python_argv("-S", "-c", _CHILD), environment)
-    return RunProcess(command, Deadline(_STARTUP), given=marshal.dumps((pattern, text))).perform().output.strip()
+    return RunProcess(command, Deadline(_STARTUP), stdin_data=marshal.dumps((pattern, text))).perform().output.strip()

@@ -23,9 +23,9 @@ def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
     trust = Trust()
     allowed = dict(_find_allowed(trust, tuple(profiles)))
     yield
-    for named, before in allowed.items():
+    for selected, before in allowed.items():
         with suppress(FactoryWagerError):  # the next command asks for `fw allow`
-            after = _load(named)
+            after = _load(selected)
             is_same = after.root == before.root and _describe_without(after, variable) == _describe_without(
                 before, variable
             )
@@ -33,23 +33,23 @@ def keep_permission(variable: str, profiles: Sequence[str]) -> Iterator[None]:
                 trust.allow(after)
 
 
-def _find_allowed(trust: Trust, named: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Project]]:
+def _find_allowed(trust: Trust, selected: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Project]]:
     from .manifest.profiles import collect_profiles
     from .manifest_search import ManifestSearch
 
     choices: list[tuple[str, ...]] = []
     with suppress(FactoryWagerError):
-        if trust.has_record(project := _load(named)):
+        if trust.has_record(project := _load(selected)):
             known = collect_profiles(ManifestSearch(project.directory, os.environ).list_base_layers())
-            choices = [named, *((profile,) for profile in known)]
+            choices = [selected, *((profile,) for profile in known)]
     for choice in choices:
         with suppress(FactoryWagerError):
             if trust.is_allowed(project := _load(choice)):
                 yield choice, project
 
 
-def _load(named: Sequence[str]) -> Project:
-    return load_project(None, named, os.environ, __version__)
+def _load(selected: Sequence[str]) -> Project:
+    return load_project(None, selected, os.environ, __version__)
 
 
 def _is_plain_declaration(project: Project, variable: str) -> bool:

@@ -79,12 +79,14 @@ class Project(NamedTuple):
         return [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
 
 
-def load_project(directory: str | None, named: Sequence[str], environment: Mapping[str, str], version: str) -> Project:
+def load_project(
+    directory: str | None, selected: Sequence[str], environment: Mapping[str, str], version: str
+) -> Project:
     """The project of a directory.
 
     Args:
         directory: the start of the search; ``None`` for the current directory.
-        named: the profiles that the caller chose; empty for the default one.
+        selected: the profiles that the caller chose; empty for the default one.
         environment: has ``XDG_CONFIG_HOME`` and ``XDG_CACHE_HOME``.
         version: this program's.
 
@@ -97,10 +99,10 @@ def load_project(directory: str | None, named: Sequence[str], environment: Mappi
     from .location import resolve_start_directory
 
     start = resolve_start_directory(directory)
-    cache_path = _locate_cache(start, named, environment)
+    cache_path = _locate_cache(start, selected, environment)
     document = _read_cache(cache_path, version) if cache_path is not None else None
     if document is None:
-        document = _compile(start, named, environment, version)
+        document = _compile(start, selected, environment, version)
         if cache_path is not None:
             _write_cache(cache_path, document)
     files = document["files"]
@@ -117,7 +119,7 @@ def load_project(directory: str | None, named: Sequence[str], environment: Mappi
     )
 
 
-def _compile(start: str, named: Sequence[str], environment: Mapping[str, str], version: str) -> dict[str, Any]:
+def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str], version: str) -> dict[str, Any]:
     import json
     from hashlib import sha256
 
@@ -129,17 +131,17 @@ def _compile(start: str, named: Sequence[str], environment: Mapping[str, str], v
     search = ManifestSearch(start, environment)
     if not search.problems:
         known = profiles.collect_profiles(search.list_base_layers())
-        for name in named:
+        for name in selected:
             if name not in known:
                 from .manifest.problem import suggest_similar
 
                 choices = f"choose from: {', '.join(known)}"
                 raise ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
-        found = search.find_all(profiles.list_active_profiles(known, list(named) or [DEFAULT_PROFILE]))
+        found = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
     problems = list(dict.fromkeys(search.problems))
     manifest = None
     if found is not None and not problems:
-        manifest, problems = compile_files(found.layers, named, parse_version(version))
+        manifest, problems = compile_files(found.layers, selected, parse_version(version))
     if manifest is None:
         raise _build_manifest_error([str(problem) for problem in problems if not problem.is_warning])
     assert found is not None
@@ -164,8 +166,8 @@ def _build_manifest_error(problems: Sequence[str]) -> FactoryWagerError:
     shown = list(problems[:_MAX_PROBLEMS_SHOWN])
     if len(problems) > _MAX_PROBLEMS_SHOWN:
         shown.append(f"… and {len(problems) - _MAX_PROBLEMS_SHOWN} more")
-    head = "invalid manifest" if len(problems) == 1 else f"invalid manifest ({len(problems)} errors)"
-    return ArgumentValueError("\n  ".join([f"{head}:", *shown]))
+    heading = "invalid manifest" if len(problems) == 1 else f"invalid manifest ({len(problems)} errors)"
+    return ArgumentValueError("\n  ".join([f"{heading}:", *shown]))
 
 
 def parse_version(version: str) -> tuple[int, int, int]:
@@ -184,14 +186,14 @@ def _stat_file(path: str) -> list[int] | None:
     return [found.st_mtime_ns, found.st_ctime_ns, found.st_size, found.st_ino, found.st_uid, found.st_mode]
 
 
-def _locate_cache(start: str, named: Sequence[str], environment: Mapping[str, str]) -> str | None:
+def _locate_cache(start: str, selected: Sequence[str], environment: Mapping[str, str]) -> str | None:
     """The path of a compiled manifest in the cache; ``None`` without a cache."""
     base = cache_directory(environment)
     if base is None:
         return None
     from ..model.digests import blake2b
 
-    text = "\0".join([start, find_worktree_root(start) or "", environment.get("XDG_CONFIG_HOME", ""), *named])
+    text = "\0".join([start, find_worktree_root(start) or "", environment.get("XDG_CONFIG_HOME", ""), *selected])
     key = blake2b(text.encode("utf-8", "surrogatepass"), digest_size=16)
     return os.path.join(base, "manifests", f"{key.hexdigest()}.json")
 

@@ -38,8 +38,10 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
     """
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
     failed = [each for each in failed if at_run or not each.is_protected]
-    not_there = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if at_run else _MISSING
-    missing = [each for each in outcomes.values() if each.status in not_there and manifest.requires(each.declaration)]
+    absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if at_run else _MISSING
+    missing = [
+        each for each in outcomes.values() if each.status in absent_statuses and manifest.requires(each.declaration)
+    ]
     invalid = [each for each in outcomes.values() if each.status is ValueStatus.INVALID]
     present = [name for name, each in outcomes.items() if each.is_present]
     groups = manifest.broken_groups(present, list(outcomes))
@@ -59,15 +61,13 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
         if written := _find_in_dotenv(file, [name for name in names if name not in in_file]):
-            which = (
+            selection = (
                 ["--all"]
                 if len(written) > _MAX_NAMES_IN_HINT
                 else [word for name in written for word in ("--only", name)]
             )
             is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
-            hint = (
-                f"run `fw import {' '.join([file, *(() if is_detected else which)])}` to move the values to the store"
-            )
+            hint = f"run `fw import {' '.join([file, *(() if is_detected else selection)])}` to move the values to the store"
             break
     else:
         if (
@@ -148,7 +148,7 @@ def _summarize_counts(
         (len(invalid), "variable is invalid", "variables are invalid"),
         (len(groups), "group rule is not met", "group rules are not met"),
     )
-    problems = [f"{count} {one if count == 1 else many}" for count, one, many in counted if count]
+    problems = [f"{count} {singular if count == 1 else plural}" for count, singular, plural in counted if count]
     return f"{', '.join(problems)}:"
 
 
@@ -170,9 +170,9 @@ def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
     """
     if outcome.status is ValueStatus.INVALID and outcome.source is not None and outcome.problem:
         return outcome.problem  # from `describe_invalid`, so it names the variable
-    what = {ValueStatus.FAILED: "could not be read", ValueStatus.INVALID: "is invalid"}.get(outcome.status)
-    details = describe_search(outcome, with_places=with_places and what is None)
-    return f"{outcome.name} {what or 'is missing'}{f': {details}' if details else ''}"
+    problem = {ValueStatus.FAILED: "could not be read", ValueStatus.INVALID: "is invalid"}.get(outcome.status)
+    details = describe_search(outcome, with_places=with_places and problem is None)
+    return f"{outcome.name} {problem or 'is missing'}{f': {details}' if details else ''}"
 
 
 def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:

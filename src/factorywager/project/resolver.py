@@ -217,9 +217,9 @@ class Resolver:
         deadline = Deadline(self._timeout)
 
         def search(declarations: Collection[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            taken = self.dotenv.resolve_from_files(declarations) if files_first and self.manifest.dotenvs else {}
-            rest = [each for each in declarations if each.variable not in taken]
-            return taken | (
+            from_files = self.dotenv.resolve_from_files(declarations) if files_first and self.manifest.dotenvs else {}
+            rest = [each for each in declarations if each.variable not in from_files]
+            return from_files | (
                 yield from self._search(rest, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)
             )
 
@@ -340,9 +340,10 @@ class Resolver:
         """
         for name in names:
             if name not in self.manifest.declarations and name in self.list_settings():
-                home = self.dotenv.settings[name].find_primary_file(name)
+                primary = self.dotenv.settings[name].find_primary_file(name)
                 raise ArgumentValueError(
-                    f"{name} is a setting in {home and os.path.relpath(home.path)}, and not declared in the manifest",
+                    f"{name} is a setting in {primary and os.path.relpath(primary.path)}, and not declared in "
+                    "the manifest",
                     hint=f"run `fw get {name}` to see its value, or edit the file to change it",
                 )
         check_declared(self.manifest, names)
@@ -382,9 +383,9 @@ class Resolver:
         return [
             ref
             for each in self._add_inputs({name: declared[name] for name in names if name in declared}).values()
-            for link in each.chain
-            if sources[link.source]["kind"] == "store" and each.foreign_entry is None
-            for ref in self._sources.open_store(link.source).list_refs(each)
+            for item in each.chain
+            if sources[item.source]["kind"] == "store" and each.foreign_entry is None
+            for ref in self._sources.open_store(item.source).list_refs(each)
         ]
 
     def open_sources(self, *, ask: bool = False, keeps: bool = False) -> Mapping[str, Source]:
@@ -392,12 +393,12 @@ class Resolver:
         opened = self._sources.open_all(ask=ask, keeps=keeps)
         if not self.is_nested:
             return opened
-        own = {
+        env_sources = {
             name: EnvironmentSource(name, source_keys.get("prefix", ""), self.environment)
             for name, source_keys in self.manifest.sources.items()
             if source_keys["kind"] == "env"
         }
-        return ChainMap[str, Source](own, opened)  # type: ignore[arg-type]  # it is only read
+        return ChainMap[str, Source](env_sources, opened)  # type: ignore[arg-type]  # it is only read
 
     def read_forwarded(
         self, declarations: Sequence[Declaration], deadline: Deadline
@@ -415,7 +416,7 @@ class Resolver:
     def describe_sources(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
         opened = self.open_sources()
-        return [opened[link.source].place(declaration) for link in declaration.chain]
+        return [opened[item.source].place(declaration) for item in declaration.chain]
 
     # --- internals ----------------------------------------------------------------------------
 
@@ -430,31 +431,31 @@ class Resolver:
         unlock: bool,
     ) -> Flow[dict[str, ValueOutcome]]:
         """The outcomes of these, except composed values that the caller has not set."""
-        asked = list(declarations)
+        to_query = list(declarations)
         outcomes: dict[str, ValueOutcome] = {}
         if self.manifest.dotenvs:
-            outcomes = self.dotenv.resolve_from_caller(asked) if callers_first else {}
-            asked = [self.dotenv.skip_stale(each) for each in asked if each.variable not in outcomes]
-        if self.operations.name == FORWARDED and asked:
-            forwarded, asked = yield from self.read_forwarded(asked, deadline)
+            outcomes = self.dotenv.resolve_from_caller(to_query) if callers_first else {}
+            to_query = [self.dotenv.skip_stale(each) for each in to_query if each.variable not in outcomes]
+        if self.operations.name == FORWARDED and to_query:
+            forwarded, to_query = yield from self.read_forwarded(to_query, deadline)
             outcomes |= forwarded
         search = ChainSearch(self.open_sources(ask=ask, keeps=mint), deadline)
-        found = yield from search.run([each for each in asked if each.table.get("compose") is None])
-        if unlock and any(walk.failure is not None and walk.failure.is_protected for walk in found.values()):
+        found = yield from search.run([each for each in to_query if each.table.get("compose") is None])
+        if unlock and any(lookup.failure is not None and lookup.failure.is_protected for lookup in found.values()):
             yield from self._sources.unlock_values(found.values(), deadline)
         if self.manifest.reads_team:
             self.differing += yield from self._sources.compare_with_team(found, deadline)
-        if any(walk.value is not None and _has_reference(walk.value) for walk in found.values()):
+        if any(lookup.value is not None and _has_reference(lookup.value) for lookup in found.values()):
             from .sources.references import expand_references
 
             operations = self.operations if unlock else self.operations.locked()
             yield from expand_references(operations.until(deadline), found.values(), self._sources.may_reach)
-        for name, walk in found.items():
-            for warning in walk.warnings:
+        for name, lookup in found.items():
+            for warning in lookup.warnings:
                 warn(warning, UnreadableWarning)
-            outcome = self._build_outcome(walk.declaration, walk.value, walk.place, walk.tried, walk.failure)
+            outcome = self._build_outcome(lookup.declaration, lookup.value, lookup.place, lookup.tried, lookup.failure)
             if outcome.status is ValueStatus.WOULD_GENERATE and mint:
-                may_set = self._sources.may_set(walk.declaration)
+                may_set = self._sources.may_set(lookup.declaration)
                 outcome = (yield from self._generate(outcome)) if may_set else reject_untrusted(outcome)
             outcomes[name] = outcome
         return outcomes
@@ -462,9 +463,9 @@ class Resolver:
     def _add_inputs(self, wanted: Mapping[str, Declaration]) -> dict[str, Declaration]:
         """These, and the inputs of composed values, in the order of the files."""
         declared = self.manifest.declarations
-        names, waiting = set(wanted), list(wanted)
-        while waiting:
-            compose = declared[waiting.pop()].table.get("compose")
+        names, pending = set(wanted), list(wanted)
+        while pending:
+            compose = declared[pending.pop()].table.get("compose")
             if compose is None:
                 continue
             from .manifest.composing import list_inputs
@@ -472,7 +473,7 @@ class Resolver:
             for name in list_inputs(compose):
                 if name not in names:
                     names.add(name)
-                    waiting.append(name)
+                    pending.append(name)
         return {name: declaration for name, declaration in declared.items() if name in names}
 
     def _build_outcome(
@@ -496,9 +497,9 @@ class Resolver:
             return ValueOutcome(
                 declaration, ValueStatus.WOULD_GENERATE, None, None, tried, "it has not been generated yet"
             )
-        at_each_run = self._sources.find_per_run_status(declaration)
-        if at_each_run is not None:
-            return ValueOutcome(declaration, at_each_run, None, None, tried)
+        per_run_status = self._sources.find_per_run_status(declaration)
+        if per_run_status is not None:
+            return ValueOutcome(declaration, per_run_status, None, None, tried)
         return self._report_missing(declaration, tried, None)
 
     def _validate(

@@ -80,6 +80,9 @@ def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iter
     """
     entries = {Ref(info.service, info.name): info for info in infos}
     for declaration in resolver.manifest.declarations.values():
-        keeper = resolver.destination(declaration)
-        if keeper is not None and keeper.operations.store is resolver.operations.store:
-            yield declaration, next((entries[each] for each in keeper.list_refs(declaration) if each in entries), None)
+        destination = resolver.destination(declaration)
+        if destination is not None and destination.operations.store is resolver.operations.store:
+            yield (
+                declaration,
+                next((entries[each] for each in destination.list_refs(declaration) if each in entries), None),
+            )

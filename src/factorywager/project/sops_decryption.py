@@ -57,10 +57,10 @@ def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool 
     def decrypt(output: str) -> Flow[bytes | None]:
         """The plaintext in a format; ``None`` if that format cannot hold it."""
         # sops has had --decrypt much longer than the command, which is needed only for standard input
-        words = ["--input-type", kind, "--output-type", output]
-        argv = ["sops", "--decrypt", *words, source.path] if source.path else ["sops", "decrypt", *words]
+        type_options = ["--input-type", kind, "--output-type", output]
+        argv = ["sops", "--decrypt", *type_options, source.path] if source.path else ["sops", "decrypt", *type_options]
         stdin = b"" if source.path else source.raw
-        result = yield from run_user_program(argv, timeout, at_terminal=at_terminal, given=stdin)
+        result = yield from run_user_program(argv, timeout, at_terminal=at_terminal, stdin_data=stdin)
         if result.status == _CANNOT_DUMP and output != kind:
             return None
         if result.status:
@@ -69,8 +69,8 @@ def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool 
 
     if sops.is_whole_file(source.raw, title):
         plain, name = (yield from decrypt("binary")) or b"", sops.strip_marker(title)
-        form = detect_format(plain, name)
-        values, is_flat = form.read(plain, title, os.environ), form.name in ("dotenv", "shell")
+        file_format = detect_format(plain, name)
+        values, is_flat = file_format.read(plain, title, os.environ), file_format.name in ("dotenv", "shell")
     elif (variables := (yield from _read_variables(source.raw, title, kind, decrypt))) is not None:
         values, is_flat = redact_keys([FoundValue(name, value) for name, value in variables.items()]), True
     else:
@@ -93,9 +93,9 @@ def _read_variables(
     if plain is None:
         return None
     variables = sops.read_dotenv(plain, title)
-    if kind != "dotenv" and (unsure := [name for name, value in variables.items() if "\n" in value]):
+    if kind != "dotenv" and (ambiguous := [name for name, value in variables.items() if "\n" in value]):
         exact = json.loads((yield from decrypt("json")) or b"{}")
-        variables |= {name: exact[name] for name in unsure if name in exact}
+        variables |= {name: exact[name] for name in ambiguous if name in exact}
     return variables
 
 

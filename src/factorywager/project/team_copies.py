@@ -97,8 +97,8 @@ class TeamCopies:
             FactoryWagerError: a store cannot be read; for the team file, only if it has one of these variables.
         """
         pairs = [pair for each in declarations for pair in self.list_pairs(each)]
-        theirs = yield from read_entries(self.team, (pair.team for pair in pairs))
-        shared = {pair.name for pair in pairs if pair.team in theirs}
+        team_values = yield from read_entries(self.team, (pair.team for pair in pairs))
+        shared = {pair.name for pair in pairs if pair.team in team_values}
         own: dict[Ref, Secret | None] = {}
         try:
             usual = {(pair.name, pair.own.service): pair for pair in reversed(pairs) if pair.name in shared}
@@ -106,11 +106,11 @@ class TeamCopies:
             shared -= {pair.name for pair in pairs if pair.own in own}  # the rest may have the other spelling
             own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
-            both = [pair for pair in reversed(used.values()) if pair.team in theirs]
-            same = {pair: theirs[pair.team] == own[pair.own] for pair in both if own[pair.own] is not None}
+            both = [pair for pair in reversed(used.values()) if pair.team in team_values]
+            same = {pair: team_values[pair.team] == own[pair.own] for pair in both if own[pair.own] is not None}
         finally:
             wipe_entries(own)
-            wipe_entries(theirs)
+            wipe_entries(team_values)
         equal = [pair for pair in same if same[pair]]
         if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
             equal = [pair for pair in equal if not known_copies.is_recorded(self.own.name, pair.own)]
@@ -179,10 +179,10 @@ class TeamCopies:
 
     def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Sequence[Ref]]:
         """For each service of a source, the entry in its spellings."""
-        for link in declaration.chain:
-            source_keys = self._manifest.sources[link.source]
+        for item in declaration.chain:
+            source_keys = self._manifest.sources[item.source]
             if source_keys["kind"] == kind:
-                source = StoreSource(link.source, self.own, self._manifest, source_keys.get("service"), lambda _: False)
+                source = StoreSource(item.source, self.own, self._manifest, source_keys.get("service"), lambda _: False)
                 return [list(refs) for _, refs in groupby(source.list_refs(declaration), lambda ref: ref.service)]
         return ()
 
@@ -208,15 +208,17 @@ class TeamCopies:
         if None not in dates and self._find_changed(pair, dates) == "team":
             update = f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"
             return TeamDifference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
-        ways = [
+        suggestions = [
             f"to use the team's value, run {self.format_copy_command(pair, to_team=False)}",
             f"to share yours, run {self.format_copy_command(pair, to_team=True, is_protected=is_protected)}",
         ]
         (own, team), newer = dates, ""
         if own is not None and team is not None:
-            newer, ways = (" (yours is newer)", ways[::-1]) if own > team else (" (the team's is newer)", ways)
+            newer, suggestions = (
+                (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)
+            )
         differs = "differs" if is_sure else "is protected, and may differ"
-        return TeamDifference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(ways)}")
+        return TeamDifference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(suggestions)}")
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:

@@ -22,7 +22,7 @@ MANUAL_SETUP_HINT: Final = (
 )
 
 
-def connect_team_file(directory: str, *, rehearse: bool = False) -> str:
+def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
     """Make a directory's manifest read the team file there, and return the changed file's name.
 
     Raises:
@@ -36,7 +36,7 @@ def connect_team_file(directory: str, *, rehearse: bool = False) -> str:
         text = add_team_source(file.text, file.below)
     except (UneditableManifestError, ValueError) as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
-    file.plan_change(text).write(rehearse=rehearse)
+    file.plan_change(text).write(rehearse=dry_run)
     return file.display_path
 
 

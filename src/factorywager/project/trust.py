@@ -35,10 +35,10 @@ def list_damaged_records(environment: Mapping[str, str] = os.environ) -> list[st
     for folder, _, names in os.walk(os.path.join(state or "", "allowed")) if state else ():
         for path in sorted(os.path.join(folder, name) for name in names):
             try:
-                whole = {"root", "digests"} <= read((read_owned(path, _MAX_BYTES) or b"").decode()).keys()
+                is_intact = {"root", "digests"} <= read((read_owned(path, _MAX_BYTES) or b"").decode()).keys()
             except (ValueError, AttributeError):
-                whole = False
-            if not whole:
+                is_intact = False
+            if not is_intact:
                 found.append(path)
     return found
 
@@ -119,7 +119,7 @@ class Trust:
         remove(path)
         return True
 
-    def require(self, project: Project, what: str) -> None:
+    def require(self, project: Project, consequence: str) -> None:
         """Check that the user has allowed the project in its current state.
 
         Raises:
@@ -127,14 +127,14 @@ class Trust:
             UnavailableError: see `is_allowed`.
         """
         if not self.is_allowed(project):
-            before = (
+            reason = (
                 "the manifest has changed since you trusted it"
                 if self._read_digests(project)
                 else "this project is not trusted yet"
             )
             where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
-                f"{project.root}: {before}, so {what}",
+                f"{project.root}: {reason}, so {consequence}",
                 hint=f"review the manifest{where}, then run `fw allow`",
             )
 

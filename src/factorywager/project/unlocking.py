@@ -42,7 +42,7 @@ def read_keepass(raw: bytes, file: str, password: Secret, deadline: Deadline) ->
     environment = {name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ}
     command = Command(python_argv("-c", _CHILD_CODE, IMPORT_PATH), environment)
     try:
-        result = yield RunProcess(command, deadline, given=request.encode(), longest=_MAX_OUTPUT_BYTES)
+        result = yield RunProcess(command, deadline, stdin_data=request.encode(), max_output=_MAX_OUTPUT_BYTES)
     except DeadlineError:
         raise deadline.error(f"could not open the KeePass database {file}") from None
     if result.status:
@@ -79,5 +79,5 @@ def _limit_memory(kdf_memory: int) -> None:
     if sys.platform == "linux":
         import resource
 
-        most = kdf_memory + _EXTRA_MEMORY
-        resource.setrlimit(resource.RLIMIT_DATA, (most, most))
+        limit = kdf_memory + _EXTRA_MEMORY
+        resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))

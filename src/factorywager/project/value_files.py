@@ -60,7 +60,7 @@ class ValueFile(NamedTuple):
 
 
 def read_value_file(
-    given: str,
+    filename: str,
     format_name: str | None,
     deadline: Deadline,
     password: Callable[[str], Secret] | None = None,
@@ -84,11 +84,11 @@ def read_value_file(
     wanted = registry.by_name(format_name) if format_name else None  # before anything is read
 
     def work() -> tuple[str | None, bytes]:
-        raw, regular = read_user_file(given, KIND, deadline)
-        return (os.path.realpath(given) if regular and given != STDIN else None), raw
+        raw, regular = read_user_file(filename, KIND, deadline)
+        return (os.path.realpath(filename) if regular and filename != STDIN else None), raw
 
     path, raw = yield Work(work, deadline)
-    title = describe_path(given)
+    title = describe_path(filename)
     if (encrypted := sops.detect_type(raw)) is not None:
         kind = registry.by_name(encrypted)
         try:
@@ -99,10 +99,10 @@ def read_value_file(
     if password is not None and kind.name == keepass.name and keepass.is_database(raw):
         from .unlocking import read_keepass
 
-        asked = password(title)
+        typed_password = password(title)
         # the time that a person took to type it does not count
         return ValueFile(
-            title, path, kind, raw, (yield from read_keepass(raw, title, asked, Deadline(deadline.seconds)))
+            title, path, kind, raw, (yield from read_keepass(raw, title, typed_password, Deadline(deadline.seconds)))
         )
     values = kind.read(raw, title, os.environ)
     if path is None and kind.name == "dotenv":
@@ -110,25 +110,25 @@ def read_value_file(
     return ValueFile(title, path, kind, raw, values)
 
 
-def read_raw(given: str, deadline: Deadline) -> Flow[bytes]:
+def read_raw(filename: str, deadline: Deadline) -> Flow[bytes]:
     """The bytes of a file that holds no values, such as a program.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError, TooLongError, DeadlineError: see
         `read_value_file`.
     """
-    return (yield from read_user_file_flow(given, KIND, deadline)).raw
+    return (yield from read_user_file_flow(filename, KIND, deadline)).raw
 
 
-def parse_value_file(raw: bytes, given: str, environment: Mapping[str, str]) -> ValueFile:
+def parse_value_file(raw: bytes, filename: str, environment: Mapping[str, str]) -> ValueFile:
     """A file of values from its bytes, which cannot be changed.
 
     Args:
-        given: its name.
+        filename: its name.
         environment: the variables for ``${NAME}``.
     """
-    kind = detect_format(raw, given)
-    return ValueFile(given, None, kind, raw, kind.read(raw, given, environment))
+    kind = detect_format(raw, filename)
+    return ValueFile(filename, None, kind, raw, kind.read(raw, filename, environment))
 
 
 def from_environment() -> ValueFile:

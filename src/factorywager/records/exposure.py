@@ -32,15 +32,15 @@ def mentions_secret(kind: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> 
     )
 
 
-def has_moved_login(items: Sequence[Mapping[str, Any]], kept: Mapping[str, bytes], ref: Ref) -> bool:
+def has_moved_login(items: Sequence[Mapping[str, Any]], saved: Mapping[str, bytes], ref: Ref) -> bool:
     """Return whether an integration may have stored an entry. Its ``--undo`` also works without a journal."""
-    if "run" in kept:
-        return [*ref] in json.loads(kept["run"])["entries"]
+    if "run" in saved:
+        return [*ref] in json.loads(saved["run"])["entries"]
     # Up to 1.4.0, journals kept whole files and listed no entries. Those are named after the tool, or after the host.
     tools = {item["tool"].replace("pnpm", "npm") for item in items}
     if tools & {"pip", "uv"}:
         host = ref.service.split("://")[-1].partition("/")[0]
-        return any(f"@{host}".encode() in text.lower() for text in kept.values())
+        return any(f"@{host}".encode() in text.lower() for text in saved.values())
     return ref.service == HELPERS and ref.name.partition(":")[0] in tools
 
 

@@ -38,9 +38,9 @@ class Fingerprints:
 
     __slots__ = ("_earlier", "_key")
 
-    def __init__(self, key: Secret | None = None, *earlier: Secret) -> None:
+    def __init__(self, key: Secret | None = None, *previous_keys: Secret) -> None:
         self._key = new_key() if key is None else key
-        self._earlier = tuple(map(Fingerprints, earlier))
+        self._earlier = tuple(map(Fingerprints, previous_keys))
 
     def of(self, kind: str, *parts: bytes | memoryview) -> str:
         """The fingerprint of these parts, in this order: 64 hexadecimal digits; people see the first `SHOWN_DIGITS`.

@@ -72,16 +72,16 @@ class Codec(NamedTuple, Generic[Item]):
     decode: Callable[[dict[str, Any]], Item]
     upgrades: Sequence[Callable[[dict[str, Any]], dict[str, Any]]] = ()
 
-    def read(self, document: dict[str, Any], found: Any) -> Item:
+    def read(self, document: dict[str, Any], version: Any) -> Item:
         """Decode an item from JSON values in any past format version.
 
         Args:
-            found: the number that was written with them, or ``None``.
+            version: the number that was written with them, or ``None``.
 
         Raises:
             UnavailableError: a later version wrote them.
         """
-        for upgrade in self.upgrades[self.form.check_version(found) - 1 :]:
+        for upgrade in self.upgrades[self.form.check_version(version) - 1 :]:
             document = upgrade(document)
         return self.decode(document)
 
@@ -117,11 +117,14 @@ def decode_journal(raw: bytes, codec: Codec[Item]) -> Journal[Item]:
     from json import loads
 
     document: dict[str, Any] = loads(raw)
-    own, items, *_ = document.pop("version", (None, None))
-    FORMAT.check_version(own)
+    journal_version, item_version, *_ = document.pop("version", (None, None))
+    FORMAT.check_version(journal_version)
     return Journal(
         **document
-        | {"stage": Stage(document["stage"]), "items": tuple(codec.read(item, items) for item in document["items"])}
+        | {
+            "stage": Stage(document["stage"]),
+            "items": tuple(codec.read(item, item_version) for item in document["items"]),
+        }
     )
 
 
@@ -167,19 +170,19 @@ class HomeRelocation(NamedTuple):
         The old home may still exist and belong to another user, so the new path is preferred. But ``HOME`` may also be
         changed only temporarily, so a file that exists only in the old home is used there.
         """
-        own = f"{self.before}{os.sep}"
-        if self.before == self.now or not path.startswith(own):
+        old_prefix = f"{self.before}{os.sep}"
+        if self.before == self.now or not path.startswith(old_prefix):
             return path
-        moved = f"{self.now}{os.sep}{path.removeprefix(own)}"
+        moved = f"{self.now}{os.sep}{path.removeprefix(old_prefix)}"
         return path if os.path.lexists(path) and not os.path.lexists(moved) else moved
 
     @classmethod
-    def from_saved_home(cls, kept: Secret | None) -> HomeRelocation:
+    def from_saved_home(cls, saved: Secret | None) -> HomeRelocation:
         """From the home that a journal has kept; earlier versions kept none."""
         home = _resolve_home()
-        if kept is None:
+        if saved is None:
             return cls(home, home)
-        with kept.lease() as view:
+        with saved.lease() as view:
             return cls(os.fsdecode(bytes(view)), home)
 
 

@@ -173,9 +173,9 @@ class JournalReader(Generic[Item]):
     def list_names(self, identity: str) -> Flow[list[str]]:
         """Return the names of one run's records. The caller must hold the writer's lock."""
         prefix = f"{identity}/"
-        none: Sequence[str] = ()
+        no_names: Sequence[str] = ()
         names = yield from self.vault.access.read(
-            lambda entries: entries.list_names(SERVICE, prefix), self.terms(), none
+            lambda entries: entries.list_names(SERVICE, prefix), self.terms(), no_names
         )
         return [*names, JOURNAL_PREFIX + identity]
 
@@ -184,18 +184,20 @@ class JournalReader(Generic[Item]):
         names = [name for name in names if name.startswith(JOURNAL_PREFIX) or _is_journal_part(name)]
         with self._explain_errors():
             # if a record were skipped, a run would seem less advanced than it is, or disappear
-            held = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
-        FORMAT.check_version_record(held.pop(_FORMAT.name, None))
-        raw = {name: _bytes(value) for name, value in held.items() if not name.endswith(_HOME)}
+            records = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
+        FORMAT.check_version_record(records.pop(_FORMAT.name, None))
+        raw = {name: _bytes(value) for name, value in records.items() if not name.endswith(_HOME)}
         found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)]
-        found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda one: one.identity)]
-        if (moved := self.kind.moved) is None:
+        found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda journal: journal.identity)]
+        if (relocate := self.kind.moved) is None:
             return found
-        homes = {name: value for name, value in held.items() if name.endswith(_HOME)}  # those that can be read
-        ways = [HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found]
+        homes = {name: value for name, value in records.items() if name.endswith(_HOME)}  # those that can be read
+        relocations = [
+            HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found
+        ]
         return [
-            journal._replace(items=tuple(moved(item, way) for item in journal.items))
-            for journal, way in zip(found, ways, strict=True)
+            journal._replace(items=tuple(relocate(item, relocation) for item in journal.items))
+            for journal, relocation in zip(found, relocations, strict=True)
         ]
 
     def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
@@ -229,22 +231,22 @@ class JournalReader(Generic[Item]):
 
     def read_saved_many(self, journal: Journal[Item], names: Sequence[str]) -> Flow[dict[str, Secret]]:
         """The values of several names, as `read_saved` returns them; those that were not kept are left out."""
-        own = {saved_value_name(journal, name): name for name in names}
+        names_by_record = {saved_value_name(journal, name): name for name in names}
         with self._explain_errors():
-            found = _require_readable((yield from self._read.get_many(SERVICE, list(own), self.terms())))
+            found = _require_readable((yield from self._read.get_many(SERVICE, list(names_by_record), self.terms())))
         values = {}
         for name, value in found.items():
-            values[own[name]] = yield from self._decrypt(journal, own[name], value)
+            values[names_by_record[name]] = yield from self._decrypt(journal, names_by_record[name], value)
         return values
 
     def read_all_saved(self, journal: Journal[Item]) -> Flow[dict[str, bytes]]:
         """Everything that was kept with a run, by name; what is encrypted stays so."""
-        own = saved_value_name(journal, "")
+        prefix = saved_value_name(journal, "")
         with self._explain_errors():
             names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
-            names = [name for name in names if name.startswith(own)]
+            names = [name for name in names if name.startswith(prefix)]
             found = _require_readable((yield from self._read.get_many(SERVICE, names, self.terms())))
-        return {name.removeprefix(own): _bytes(value) for name, value in found.items()}
+        return {name.removeprefix(prefix): _bytes(value) for name, value in found.items()}
 
     def fingerprints(self) -> Flow[Fingerprints | None]:
         """Fingerprints under the records' key; ``None`` if there are no records yet.  Writes nothing.
@@ -256,10 +258,10 @@ class JournalReader(Generic[Item]):
         with self._explain_errors():
             infos = yield from self._read.list(SERVICE, self.terms())
             legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_KEY.name)]
-            held = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *legacy], self.terms())
-        FORMAT.check_version_record(held.get(_FORMAT.name))
-        key = held.get(KEY.name)
-        return None if key is None else Fingerprints(key, *(held[name] for name in legacy if name in held))
+            records = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *legacy], self.terms())
+        FORMAT.check_version_record(records.get(_FORMAT.name))
+        key = records.get(KEY.name)
+        return None if key is None else Fingerprints(key, *(records[name] for name in legacy if name in records))
 
     def check_writable(self) -> Flow[None]:
         """For a dry run: raise the errors that `open_writer` would, where possible, without creating anything.
@@ -280,7 +282,7 @@ class JournalReader(Generic[Item]):
 
         yield from self.locate()
         terms = self.terms()
-        held = yield from lock_records(
+        writer_lock = yield from lock_records(
             self.directory,
             terms,
             busy=f"another {self.kind.one} did not finish",
@@ -294,9 +296,9 @@ class JournalReader(Generic[Item]):
             self._read = self.vault
             fingerprints = yield from self.fingerprints()
         except BaseException:
-            held.close()
+            writer_lock.close()
             raise
-        return JournalWriter(self, held, fingerprints)
+        return JournalWriter(self, writer_lock, fingerprints)
 
     def close(self) -> None:
         """Close the records' vault; it opens again when it is next used."""
@@ -367,9 +369,7 @@ def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[
         DeadlineError: it has.
     """
     yield Work(lambda: make_record_directory(directory), terms.deadline)
-    return (
-        yield from lock.acquire(f"{directory}{os.sep}lock", terms.deadline, busy=busy, hint=hint, failures=FAILURES)
-    )
+    return (yield from lock.acquire(f"{directory}{os.sep}lock", terms.deadline, busy=busy, hint=hint, errors=FAILURES))
 
 
 def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:

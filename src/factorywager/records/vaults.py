@@ -57,22 +57,22 @@ def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
 
     Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
     """
-    found = first = records_home(kind, store.name)
+    directory = base_directory = records_home(kind, store.name)
     number = 1
     while not is_user_store(store.name):
-        home = VaultDirectory(found)
-        in_force: CurrentHeader | None = yield Work(home.read, terms.deadline)
-        if in_force is None:
+        home = VaultDirectory(directory)
+        current: CurrentHeader | None = yield Work(home.read, terms.deadline)
+        if current is None:
             break
-        key = yield from store.get(Ref(VAULT, in_force.header.entry), terms)
+        key = yield from store.get(Ref(VAULT, current.header.entry), terms)
         if key is not None:
             key.wipe()
             break
-        if (yield Work(home.identity, terms.deadline)) != in_force.identity:
+        if (yield Work(home.identity, terms.deadline)) != current.identity:
             continue  # another process has just given it a new key
         number += 1
-        found = f"{first}-{number}"
-    return found
+        directory = f"{base_directory}-{number}"
+    return directory
 
 
 def make_record_directory(directory: str) -> None:

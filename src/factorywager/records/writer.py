@@ -64,23 +64,23 @@ class JournalWriter(Generic[Item]):
     # --- one run ------------------------------------------------------------------------------
 
     def begin(
-        self, items: Sequence[Item], kept: Mapping[str, Secret], now: int, protected: Mapping[str, Ref] | None = None
+        self, items: Sequence[Item], saved: Mapping[str, Secret], now: int, protected: Mapping[str, Ref] | None = None
     ) -> Flow[Journal[Item]]:
         """Record a run's plan before any of it is done. From then on, the run can be resumed and undone.
 
         Args:
-            kept: the values that undoing needs, by names of the caller's choice; see `read_saved`.
+            saved: the values that undoing needs, by names of the caller's choice; see `read_saved`.
             now: seconds since 1970.
-            protected: if the run is about protected entries, the names in ``kept`` to encrypt, each with one of those
+            protected: if the run is about protected entries, the names in ``saved`` to encrypt, each with one of those
                 entries. A stored form must be given with its own entry.
         """
         yield from self.ensure_vault()
         journal = create_journal(items, now, UNDO_SECONDS)
         if protected:
-            kept = {**kept, PROTECTED_NAME: Secret(json.dumps(protected))}
+            saved = {**saved, PROTECTED_NAME: Secret(json.dumps(protected))}
             for name, ref in protected.items():
-                kept[name] = yield from self._encrypt(ref, kept[name])
-        values = {saved_value_name(journal, name): value for name, value in kept.items()}
+                saved[name] = yield from self._encrypt(ref, saved[name])
+        values = {saved_value_name(journal, name): value for name, value in saved.items()}
         if self.records.kind.moved is not None:
             values[saved_value_name(journal, HOME_NAME)] = encode_current_home()
         values[journal_name(journal)] = Secret(encode_journal(journal, self.records.kind.codec))
@@ -152,9 +152,9 @@ class JournalWriter(Generic[Item]):
             journals = yield from self.journals()
         if journals and now - max(journal.begun for journal in journals) > _MAX_IDLE_SECONDS:
             return journals
-        over = [journal for journal in journals if not journal.unfinished and journal.undo_until <= now]
-        yield from self.drop(*over)
-        return [journal for journal in journals if journal not in over]
+        expired = [journal for journal in journals if not journal.unfinished and journal.undo_until <= now]
+        yield from self.drop(*expired)
+        return [journal for journal in journals if journal not in expired]
 
     def drop_and_rekey(self, journals: Sequence[Journal[Item]]) -> Flow[None]:
         """Drop these runs and rekey the vault.

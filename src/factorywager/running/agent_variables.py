@@ -74,8 +74,8 @@ def read_agent_environment(parent: int) -> dict[str, str]:
     if sys.platform != "linux":
         return {}
     try:
-        own = os.fstat(0)
-        while _shares_input(parent, own):
+        stdin_stat = os.fstat(0)
+        while _shares_input(parent, stdin_stat):
             parent = read_proc_stat(parent).parent
     except OSError:
         return {}
@@ -92,9 +92,9 @@ def read_environment(pid: int) -> dict[str, str]:
     return {name: value for name, _, value in pairs if name}
 
 
-def _shares_input(pid: int, own: os.stat_result) -> bool:
+def _shares_input(pid: int, stdin_stat: os.stat_result) -> bool:
     try:
-        return os.path.samestat(os.stat(f"/proc/{pid}/fd/0"), own)
+        return os.path.samestat(os.stat(f"/proc/{pid}/fd/0"), stdin_stat)
     except OSError:
         return False
 

@@ -85,42 +85,46 @@ def prepare_environment(
             {encode_name(name): value.encode("utf-8", "surrogateescape") for name, value in variables.items()}
         )
         spellings += variables
-    own = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
+    declared = {} if project is None else {**dict.fromkeys(project.withheld, b""), **project.values}
     if ignored := sorted(
         name
-        for name in own.keys() & written.keys()
-        if ambient is parent or (own[name] != written[name] and not written[name].startswith(SCHEME.encode()))
+        for name in declared.keys() & written.keys()
+        if ambient is parent or (declared[name] != written[name] and not written[name].startswith(SCHEME.encode()))
     ):
         names = ", ".join(name.decode(errors="backslashreplace") for name in ignored)
         warn(
             f"ignoring {names} from --env-file: variables declared in factorywager.toml take precedence",
             BestPracticeWarning,
         )
-    written = {name: value for name, value in written.items() if name not in own}
-    outer = {name: value for name, value in parent.items() if name not in written and name not in own}
+    written = {name: value for name, value in written.items() if name not in declared}
+    outer = {name: value for name, value in parent.items() if name not in written and name not in declared}
     wanted = find_references(outer, "the environment", whole=False)
     wanted |= find_references(written, "the env file")
     known = () if project is None else project.known
-    hidden = _list_withheld(request, {*wanted, *written, *own, *known}, parent)
-    left = []
+    hidden = _list_withheld(request, {*wanted, *written, *declared, *known}, parent)
+    unresolved = []
     if request.given is not None:
         admitted = {*map(encode_name, request.given)}
-        left = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
-    hidden |= {*left}
+        unresolved = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
+    hidden |= {*unresolved}
     found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})
     if any(name.lower().startswith(NPM_PREFIXES) for name in found):
         reject_multiline_values(found)
-    given = {name: value for name, value in {**written, **found}.items() if name not in hidden}
+    variables_to_set = {name: value for name, value in {**written, **found}.items() if name not in hidden}
     secret = dict(found)
     if project is not None:
-        given.update(project.values)
+        variables_to_set.update(project.values)
         secret.update(project.secret)
         hidden -= project.values.keys()
         hidden |= set(project.withheld)
         spellings += project.spellings
-    child_variables = build_environment(parent, given, hidden, inherit=request.inherit)
+    child_variables = build_environment(parent, variables_to_set, hidden, inherit=request.inherit)
     return ChildEnvironment(
-        child_variables, secret, {name: value for name, value in given.items() if name in written}, left, spellings
+        child_variables,
+        secret,
+        {name: value for name, value in variables_to_set.items() if name in written},
+        unresolved,
+        spellings,
     )
 
 
@@ -167,27 +171,27 @@ def _reject_encrypted(raw: bytes, path: str) -> None:
 
 
 def _list_withheld(
-    request: EnvironmentRequest, given: Collection[bytes], parent: Mapping[bytes, bytes]
+    request: EnvironmentRequest, available: Collection[bytes], parent: Mapping[bytes, bytes]
 ) -> frozenset[bytes]:
     """The variables that the program may not see.
 
     Raises:
         ArgumentValueError: a name is not one of the variables.
     """
-    only, besides = ({*map(encode_name, names)} for names in (request.only, request.besides))
-    unknown = [*(only - {*given}), *(besides - {*given, *parent})]
+    only, excluded = ({*map(encode_name, names)} for names in (request.only, request.besides))
+    unknown = [*(only - {*available}), *(excluded - {*available, *parent})]
     if unknown:
         names = ", ".join(sorted(name.decode(errors="backslashreplace") for name in unknown))
-        raise ArgumentValueError(f"unknown variable: {names}", hint=_suggest(unknown, given))
-    return frozenset((({*given} - only) if only else set()) | besides)
+        raise ArgumentValueError(f"unknown variable: {names}", hint=_suggest(unknown, available))
+    return frozenset((({*available} - only) if only else set()) | excluded)
 
 
-def _suggest(unknown: Sequence[bytes], given: Collection[bytes]) -> str | None:
+def _suggest(unknown: Sequence[bytes], known: Collection[bytes]) -> str | None:
     from ..model.suggestions import suggest_name
 
-    names = [name.decode(errors="backslashreplace") for name in given]
-    near = suggest_name(unknown[0].decode(errors="backslashreplace"), names)
-    return f"did you mean {near}?" if near else None
+    names = [name.decode(errors="backslashreplace") for name in known]
+    suggestion = suggest_name(unknown[0].decode(errors="backslashreplace"), names)
+    return f"did you mean {suggestion}?" if suggestion else None
 
 
 def reject_multiline_values(found: Mapping[bytes, bytes]) -> None:

@@ -58,8 +58,8 @@ def match_declared(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
     """Names that the user typed; on Windows, in the case that the manifest has."""
     if os.name != "nt":
         return names
-    every = manifest.declarations
-    known = dict.fromkeys([*every, *(each.file.variable for each in every.values() if each.file)])
+    declarations = manifest.declarations
+    known = dict.fromkeys([*declarations, *(each.file.variable for each in declarations.values() if each.file)])
     return [
         match
         for name in names
@@ -81,11 +81,11 @@ def select_declared(
     Raises:
         ArgumentValueError: there is no such scope.
     """
-    every = manifest.declarations
-    of_paths = {each.file.variable: name for name, each in every.items() if each.file is not None}
-    only, besides = ([of_paths.get(name, name) for name in names] for names in (only, besides))
-    excluded = [name for name in besides if name in every]
-    admitted = [name for name in only if name in every]
+    declarations = manifest.declarations
+    by_path_variable = {each.file.variable: name for name, each in declarations.items() if each.file is not None}
+    only, besides = ([by_path_variable.get(name, name) for name in names] for names in (only, besides))
+    excluded = [name for name in besides if name in declarations]
+    admitted = [name for name in only if name in declarations]
     if only and not admitted:
         return []
     return list_deliverable(manifest, level, scope, admitted, excluded)

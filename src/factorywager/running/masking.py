@@ -100,15 +100,15 @@ class LazyEngineFinder:
     That takes 20 ms for a few hundred texts, as long as a megabyte without it, and most programs print little.
 
     Args:
-        worth: how many bytes are searched without the engine.
+        threshold: how many bytes are searched without the engine.
     """
 
     __slots__ = ("_find", "_left", "_pieces")
 
-    def __init__(self, pieces: Sequence[SearchPattern], worth: int = 1 << 20) -> None:
-        self._pieces = pieces
-        self._find: PatternFinder = PurePythonFinder(pieces)
-        self._left = worth
+    def __init__(self, patterns: Sequence[SearchPattern], threshold: int = 1 << 20) -> None:
+        self._pieces = patterns
+        self._find: PatternFinder = PurePythonFinder(patterns)
+        self._left = threshold
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         if self._left > 0:
@@ -123,18 +123,18 @@ class MaskEngine:
 
     __slots__ = ("_database", "_found", "_note")
 
-    def __init__(self, pieces: Sequence[SearchPattern]) -> None:
+    def __init__(self, patterns: Sequence[SearchPattern]) -> None:
         from ..matching.vectorscan import compile_patterns
 
-        added = [_make_filler(number) for number in range(_MIN_PATTERNS - len(pieces))]
-        expressions = [piece.expression for piece in (*pieces, *added)]
-        in_either_case = [piece.either_case for piece in (*pieces, *added)]
-        self._database: Any = compile_patterns(expressions, in_either_case) if pieces else None
+        fillers = [_make_filler(number) for number in range(_MIN_PATTERNS - len(patterns))]
+        expressions = [pattern.expression for pattern in (*patterns, *fillers)]
+        in_either_case = [pattern.either_case for pattern in (*patterns, *fillers)]
+        self._database: Any = compile_patterns(expressions, in_either_case) if patterns else None
         self._found: list[tuple[int, int]] = []
         found = self._found
 
         def note(number: int, begin: int, end: int, flags: int, context: object) -> None:
-            if number < len(pieces):
+            if number < len(patterns):
                 found.append((number, end))
 
         self._note = note

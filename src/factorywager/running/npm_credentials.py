@@ -96,16 +96,18 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     for name in [each for each in prepared.secret if each.startswith(_LOGIN)]:
-        place, _, key = name.removeprefix(_LOGIN).decode().rpartition(":")
+        registry, _, key = name.removeprefix(_LOGIN).decode().rpartition(":")
         is_encoded = key != "_authToken"  # npm sends the others as Basic, and the broker replaces what is encoded there
         value = environment.pop(name)
         try:
             plain = b64decode(value) if is_encoded else value
-            mark = (yield from request_placeholder(name.decode(), plain, place, Deadline(_NPM_TIMEOUT), texts)).encode()
+            placeholder = (
+                yield from request_placeholder(name.decode(), plain, registry, Deadline(_NPM_TIMEOUT), texts)
+            ).encode()
         except (AccessDeniedError, ValueError) as error:
-            warn(f"cannot pass npm its credentials for {place}: {error}", BestPracticeWarning)
+            warn(f"cannot pass npm its credentials for {registry}: {error}", BestPracticeWarning)
         else:
-            environment[name] = b64encode(mark) if is_encoded else mark
+            environment[name] = b64encode(placeholder) if is_encoded else placeholder
     secret = {name: value for name, value in prepared.secret.items() if not name.startswith(_LOGIN)}
     return prepared._replace(environment=environment, secret=secret)
 
@@ -125,11 +127,11 @@ def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes |
     if path is None:
         return None
     try:
-        present = _read_text(path)
+        existing = _read_text(path)
     except AccessDeniedError:  # npm goes on without it, too
-        present = ""
+        existing = ""
     try:
-        return f"{present}\n{''.join(_format_lines(logins))}".encode()
+        return f"{existing}\n{''.join(_format_lines(logins))}".encode()
     except ValueError:  # a value that no file of npm's can hold
         return None
 
@@ -141,14 +143,14 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
         for name, value in prepared.environment.items()
         if name not in prepared.secret
     }
-    beside = os.path.dirname(os.path.abspath(program)) if "/" in program else ""
-    places = filter(None, (beside, environment.get("PATH")))
+    program_directory = os.path.dirname(os.path.abspath(program)) if "/" in program else ""
+    directories = filter(None, (program_directory, environment.get("PATH")))
     try:
-        argv = [find_program("npm", {"PATH": os.pathsep.join(places)}), "config", "get", "globalconfig"]
-        done = yield RunProcess(Command(argv, {**environment, **_QUIET}), Deadline(_NPM_TIMEOUT))
+        argv = [find_program("npm", {"PATH": os.pathsep.join(directories)}), "config", "get", "globalconfig"]
+        result = yield RunProcess(Command(argv, {**environment, **_QUIET}), Deadline(_NPM_TIMEOUT))
     except (PlatformError, DeadlineError):
         return None
-    return os.fsdecode(done.output).strip() or None if done.status == 0 else None
+    return os.fsdecode(result.output).strip() or None if result.status == 0 else None
 
 
 def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:

@@ -56,22 +56,22 @@ class PassExporter:
         Raises:
             StoreError: `pass` cannot be run, or did not end.
         """
-        own = Ref(_escape(ref.service), _escape(ref.name).replace("/", "%2F"))
-        place = f"{self._root}{os.sep}{own}.gpg"
-        if _exists(place):
+        pass_ref = Ref(_escape(ref.service), _escape(ref.name).replace("/", "%2F"))
+        path = f"{self._root}{os.sep}{pass_ref}.gpg"
+        if _exists(path):
             try:
                 return (
                     None
-                    if (yield from self._store.get(own, terms)) == value
+                    if (yield from self._store.get(pass_ref, terms)) == value
                     else "already exists in pass with a different value"
                 )
             except PlatformError:
                 return "already exists in pass, which needs a terminal to decrypt it for comparison"
         try:
-            yield from self._store.set(own, value, terms, PLAIN)
+            yield from self._store.set(pass_ref, value, terms, PLAIN)
         except PlatformError as error:
             return error.message
-        return None if _exists(place) else "pass did not save the secret"
+        return None if _exists(path) else "pass did not save the secret"
 
 
 def _escape(text: str) -> str:

@@ -93,18 +93,18 @@ def build_plan(resources: RunResources) -> RunPlan:
         from .shared_servers import reject_server_commands
 
         reject_server_commands(command.argv)
-    is_behind = BROKER.encode() in parent  # the placeholders are there already
+    is_brokered = BROKER.encode() in parent  # the placeholders are there already
     unlocker = resources.session.unlocker
     unlocker.announce(lambda: _list_referred(resources, command, parent))
-    declared = None if is_behind else _find_declared(resources, command, warnings, advice, mentions)
-    recording = OriginTracker(command.project, resources.session.settings, declared)
+    declared = None if is_brokered else _find_declared(resources, command, warnings, advice, mentions)
+    tracker = OriginTracker(command.project, resources.session.settings, declared)
     kept = [*request.besides, *(() if broker is None else broker.given)]
-    parent = recording.remove_replaced(parent, kept, everything=broker is not None)
-    given = () if is_behind else None if broker is None else broker.given
+    parent = tracker.remove_replaced(parent, kept, everything=broker is not None)
+    allowed = () if is_brokered else None if broker is None else broker.given
     if command.project is None and not request.env_file:
         warnings += _check_dotenv_references(parent)
-    wanted = EnvironmentRequest(request.env_file, request.only, request.besides, not request.no_inherit, given)
-    prepared, of_npm = _prepare(resources, command.argv, parent, wanted, declared, warnings)
+    wanted = EnvironmentRequest(request.env_file, request.only, request.besides, not request.no_inherit, allowed)
+    prepared, npmrc = _prepare(resources, command.argv, parent, wanted, declared, warnings)
     if broker is not None or any("codex" in word for word in command.argv):
         from .shared_servers import avoid_codex_server
 
@@ -116,14 +116,16 @@ def build_plan(resources: RunResources) -> RunPlan:
     if any(b"op://" in value for value in prepared.environment.values()):
         warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
     is_chosen = request.env_file or request.only or request.besides or command.scope
-    is_given = prepared.secret or (declared is not None and (declared.values or declared.files or declared.is_imported))
+    has_values = prepared.secret or (
+        declared is not None and (declared.values or declared.files or declared.is_imported)
+    )
     overriding = {} if declared is None or broker is not None else declared.overriding
-    origins = recording.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
+    origins = tracker.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
     return RunPlan(
-        CommandInput(command.argv, prepared, () if declared is None else declared.files, of_npm, origins),
+        CommandInput(command.argv, prepared, () if declared is None else declared.files, npmrc, origins),
         request.masks or command.masks,
         command.project,
-        not (is_chosen or is_given or warnings or broker is not None),
+        not (is_chosen or has_values or warnings or broker is not None),
         {name: value for name, value in overriding.items() if parent.get(name) != value},
         warnings,
         advice,
@@ -155,8 +157,10 @@ def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: M
 def _find_command(resources: RunResources) -> _ResolvedCommand:
     session, request = resources.session, resources.request
     words = request.command
-    named = words[0][1:] if words[0].startswith("@") else None
-    needed = named is not None or request.scope is not None or request.has_profile or resources.broker is not None
+    command_name = words[0][1:] if words[0].startswith("@") else None
+    needed = (
+        command_name is not None or request.scope is not None or request.has_profile or resources.broker is not None
+    )
     if not needed:
         from ..project.location import get_current_directory, may_have_project
 
@@ -169,7 +173,11 @@ def _find_command(resources: RunResources) -> _ResolvedCommand:
             raise
         return _ResolvedCommand(words)
     resources.watched = [*project.present, *project.absent, *project.source_files]
-    return _ResolvedCommand(words, project, request.scope) if named is None else _find_named(resources, project, named)
+    return (
+        _ResolvedCommand(words, project, request.scope)
+        if command_name is None
+        else _find_named(resources, project, command_name)
+    )
 
 
 def _find_named(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
@@ -183,8 +191,8 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Resolv
 
         known = ", ".join(f"@{each}" for each in project.manifest.commands)
         hint = f"use one of: {known}" if known else f"define it under [commands.{name}]"
-        if near := suggest_name(name, project.manifest.commands):
-            hint = f"did you mean @{near}?"
+        if suggestion := suggest_name(name, project.manifest.commands):
+            hint = f"did you mean @{suggestion}?"
         raise ArgumentValueError(f"no command named @{name} in factorywager.toml", hint=hint)
     profile = definition.get("profile")
     if profile and not session.settings.profiles:
@@ -197,9 +205,11 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Resolv
         *filter(None, [trust.locate_record(project)]),
     ]
     trust.require(project, f"@{name} was not run")
-    masks, how = bool(definition.get("mask")), definition.get("watch", "no")
-    if how != "no":
-        resources.start_watch(how, definition.get("signal") or ("SIGTERM" if how == "restart" else "SIGHUP"))
+    masks, watch_mode = bool(definition.get("mask")), definition.get("watch", "no")
+    if watch_mode != "no":
+        resources.start_watch(
+            watch_mode, definition.get("signal") or ("SIGTERM" if watch_mode == "restart" else "SIGHUP")
+        )
     return _ResolvedCommand(
         [*definition["run"], *request.command[1:]], project, request.scope or definition.get("scope"), masks, profile
     )
@@ -309,9 +319,9 @@ def _prepare(
     if name in _NPM:
         from .npm_credentials import find_unneeded_logins, list_npm_references  # costs 2 ms
 
-        of_tool = list_npm_references(parent)
-        parent = {**parent, **of_tool}
-        if not wanted.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, of_tool))):
+        npm_references = list_npm_references(parent)
+        parent = {**parent, **npm_references}
+        if not wanted.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, npm_references))):
             wanted = wanted._replace(besides=[*wanted.besides, *skipped])
             warnings.append(
                 f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
@@ -319,7 +329,7 @@ def _prepare(
             )
         if wanted.given is not None:
             wanted = wanted._replace(
-                given=[*wanted.given, *(os.fsdecode(each) for each in of_tool if each[:4] == b"npm_")]
+                given=[*wanted.given, *(os.fsdecode(each) for each in npm_references if each[:4] == b"npm_")]
             )
     prepared = session.run(prepare_environment(session.operations, parent, wanted, declared))
     if broker is not None:

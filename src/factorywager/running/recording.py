@@ -39,21 +39,21 @@ class OriginTracker:
         Args:
             everything: whether to remove all other delivered values too, as the broker must.
         """
-        if (before := self._before) is None or self._declared is None:
+        if (inherited := self._before) is None or self._declared is None:
             return parent
-        settings = [name for name in before.replaceable if before.origins[name][0] == SETTING]
+        settings = [name for name in inherited.replaceable if inherited.origins[name][0] == SETTING]
         environment = dict(parent)
-        for name in {*(before.origins if everything else ()), *settings, *self._declared.replaced}:
+        for name in {*(inherited.origins if everything else ()), *settings, *self._declared.replaced}:
             if name not in kept or name in self._declared.replaced:
                 environment.pop(encode_name(name), None)
-                if name in before.own and name in before.replaceable:  # its value before the shell hook ran
-                    environment[encode_name(name)] = os.fsencode(before.own[name])
+                if name in inherited.own and name in inherited.replaceable:  # its value before the shell hook ran
+                    environment[encode_name(name)] = os.fsencode(inherited.own[name])
         return environment
 
     def find_origins(self, prepared: ChildEnvironment, *, has_unlocked: bool = False) -> dict[bytes, VariableOrigin]:
         """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
-        variables, declared, before, service = prepared.environment, self._declared, self._before, self._service
-        when = 0 if has_unlocked or before is not None else 1  # only protected values need the time, which varies
+        variables, declared, inherited, service = prepared.environment, self._declared, self._before, self._service
+        when = 0 if has_unlocked or inherited is not None else 1  # only protected values need the time, which varies
         fresh: dict[bytes, VariableOrigin] = {}
         if declared is not None:
             fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, when))
@@ -65,19 +65,23 @@ class OriginTracker:
                 for name, value in declared.settings.items()
                 if variables.get(name) == value
             }
-        given: VariableOrigin = (GIVEN, service, "", 1)
-        origins = dict.fromkeys((*prepared.written, *prepared.secret), given) | fresh
+        given_origin: VariableOrigin = (GIVEN, service, "", 1)
+        origins = dict.fromkeys((*prepared.written, *prepared.secret), given_origin) | fresh
         parent = read_own_environment()
-        own = parent if before is None else {encode_name(name): os.fsencode(text) for name, text in before.own.items()}
-        for name in origins.keys() & own.keys():
-            if own[name] == variables.get(name):
+        caller_variables = (
+            parent
+            if inherited is None
+            else {encode_name(name): os.fsencode(text) for name, text in inherited.own.items()}
+        )
+        for name in origins.keys() & caller_variables.keys():
+            if caller_variables[name] == variables.get(name):
                 del origins[name]
-            elif own[name].startswith(SCHEME.encode()):
-                origins[name] = given
-        if before is not None:
-            earlier = {encode_name(name): origin for name, origin in before.origins.items()}
+            elif caller_variables[name].startswith(SCHEME.encode()):
+                origins[name] = given_origin
+        if inherited is not None:
+            inherited_origins = {encode_name(name): origin for name, origin in inherited.origins.items()}
             origins = {
-                name: each for name, each in earlier.items() if variables.get(name) == parent.get(name)
+                name: each for name, each in inherited_origins.items() if variables.get(name) == parent.get(name)
             } | origins
         for name in (origins.keys() - variables.keys()) | {*map(encode_name, EXTENDED_VARIABLES)}:
             origins.pop(name, None)

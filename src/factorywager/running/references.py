@@ -13,11 +13,13 @@ from ..operations import Operations
 _SCHEME = SCHEME.encode()
 
 
-def find_references(variables: Mapping[bytes, bytes], where: str, *, whole: bool = True) -> dict[bytes, Reference]:
+def find_references(
+    variables: Mapping[bytes, bytes], source_label: str, *, whole: bool = True
+) -> dict[bytes, Reference]:
     """Return the reference in each variable that has one.
 
     Args:
-        where: where the variables are, for errors: ``the environment``.
+        source_label: where the variables are, for errors: ``the environment``.
         whole: whether a reference within a longer text is an error; what a shell has collected may hold any text.
 
     Raises:
@@ -31,11 +33,12 @@ def find_references(variables: Mapping[bytes, bytes], where: str, *, whole: bool
             try:
                 found[name] = parse(value.decode(errors="replace"))
             except CorruptError as error:
-                error.message = f"{_decode_name(name)} in {where}: {error.message}"
+                error.message = f"{_decode_name(name)} in {source_label}: {error.message}"
                 raise
         elif whole and at > 0 and not value[at - 1 : at].isalnum():
             raise ArgumentValueError(
-                f"{_decode_name(name)} in {where} has a reference inside a longer value, where it cannot be resolved",
+                f"{_decode_name(name)} in {source_label} has a reference inside a longer value, where it "
+                "cannot be resolved",
                 hint="make the reference the whole value, or compose the value in factorywager.toml",
             )
     return found
@@ -92,19 +95,19 @@ def resolve_references(operations: Operations, wanted: Mapping[bytes, Reference]
         return {}
     from ..project.sources.bulk import build_not_found_error, read_references
 
-    read = yield from read_references(operations, wanted.values())
+    result = yield from read_references(operations, wanted.values())
     try:
         for variable, reference in wanted.items():
-            if (failure := read.failures.get(reference)) is not None:
+            if (failure := result.failures.get(reference)) is not None:
                 failure.message = f"cannot read {_decode_name(variable)}: {failure.message}"
                 raise failure
-        missing = {_decode_name(name): each for name, each in wanted.items() if each not in read.values}
+        missing = {_decode_name(name): each for name, each in wanted.items() if each not in result.values}
         if missing:
             raise (yield from build_not_found_error(operations, missing))
-        values = {each: _to_variable_value(operations, each, value) for each, value in read.values.items()}
+        values = {each: _to_variable_value(operations, each, value) for each, value in result.values.items()}
         return {variable: values[each] for variable, each in wanted.items()}
     finally:
-        for value in read.values.values():
+        for value in result.values.values():
             value.wipe()
 
 

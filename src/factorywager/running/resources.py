@@ -127,13 +127,13 @@ class RunResources:
 
         return Secret(answer.bytes)
 
-    def start_watch(self, how: str, signal: str) -> None:
+    def start_watch(self, mode: str, signal: str) -> None:
         """Begin to watch the store, unless that has begun."""
         if self.watch is not None:
             return
         from .watch import RunWatch, parse_signal
 
-        if os.name == "nt" and how == "signal":
+        if os.name == "nt" and mode == "signal":
             raise PlatformError(
                 '`watch = "signal"` is not supported on Windows, which has no signals',
                 hint='use `watch = "restart"` in factorywager.toml, or use `fw run --watch`',
@@ -145,16 +145,16 @@ class RunResources:
                 )
 
         def replan() -> CommandInput:
-            given = self._plan(self).given
-            if how == "signal":
-                self.make_program(given, becomes_it=False)  # renews the files
-            return given
+            command_input = self._plan(self).given
+            if mode == "signal":
+                self.make_program(command_input, becomes_it=False)  # renews the files
+            return command_input
 
         self.watch = RunWatch(
             self.session.operations,
             parse_signal("SIGTERM" if os.name == "nt" else signal),  # Windows terminates the command instead
-            restarts=how == "restart",
-            again=replan,
+            restarts=mode == "restart",
+            reload=replan,
             paths=lambda: [*self.watched, *self.request.env_file],
             report=self.session.output.warning,
         )
@@ -188,21 +188,21 @@ class RunResources:
             os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason)
         )
 
-    def make_program(self, given: CommandInput, *, becomes_it: bool = False) -> Program:
+    def make_program(self, command_input: CommandInput, *, becomes_it: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""
-        paths = self._write_files(given.files)
-        environment = {**given.prepared.environment, **paths}
-        environment |= write_record(environment, given.origins)
+        paths = self._write_files(command_input.files)
+        environment = {**command_input.prepared.environment, **paths}
+        environment |= write_record(environment, command_input.origins)
         if is_wsl() and not self.request.contain:
-            environment |= _share_with_windows(given, environment, paths)
-        if given.of_npm is not None:
+            environment |= _share_with_windows(command_input, environment, paths)
+        if command_input.of_npm is not None:
             from .npm_credentials import serve_global_npmrc
 
             self.npm_files = serve_global_npmrc(
-                given.argv[0], environment, given.of_npm, self.npm_files, inherited=becomes_it
+                command_input.argv[0], environment, command_input.of_npm, self.npm_files, inherited=becomes_it
             )
-        environment = respell_names(environment, given.prepared.spellings)
-        program = Program([os.fsencode(word) for word in given.argv], environment)
+        environment = respell_names(environment, command_input.prepared.spellings)
+        program = Program([os.fsencode(word) for word in command_input.argv], environment)
         if self.broker is None:
             return program
         return self.broker.wrap_in_sandbox(program, [*paths.values()])
@@ -264,11 +264,11 @@ def _may_be_windows_program(name: str) -> bool:
 
 
 def _share_with_windows(
-    given: CommandInput, environment: Mapping[bytes, bytes], paths: Mapping[bytes, bytes]
+    command_input: CommandInput, environment: Mapping[bytes, bytes], paths: Mapping[bytes, bytes]
 ) -> dict[bytes, bytes]:
     """``WSLENV`` for what the command is given, and for the caller's own values of the project's variables."""
-    prepared = given.prepared
-    names = [*map(os.fsdecode, (*given.origins, *prepared.secret, *prepared.written)), *prepared.spellings]
+    prepared = command_input.prepared
+    names = [*map(os.fsdecode, (*command_input.origins, *prepared.secret, *prepared.written)), *prepared.spellings]
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     shared = share_with_windows(texts, names, [*map(os.fsdecode, paths)])
     return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}

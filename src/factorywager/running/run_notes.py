@@ -36,22 +36,24 @@ _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "p
 def _explain_no_values(project: Project | None) -> str:
     if has_broker_address():
         return "already running under `fw run --broker`, so the command inherits its placeholders"
-    got = "the command gets no secrets"
-    where = get_current_directory() or "this directory"
+    consequence = "the command gets no secrets"
+    directory = get_current_directory() or "this directory"
     if project is not None and project.manifest.declarations:
-        return f"none of the project's variables has a value in {where}, so {got}; run `fw check` to see why"
+        return (
+            f"none of the project's variables has a value in {directory}, so {consequence}; run `fw check` to see why"
+        )
     if project is not None:
-        return f"factorywager.toml declares no variables for {where}, so {got}; run `fw add NAME` to declare one"
+        return f"factorywager.toml declares no variables for {directory}, so {consequence}; run `fw add NAME` to declare one"
     from glob import glob
 
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
     if file is not None:
-        more = f"run `fw import` to import the secrets in {file}"
+        advice = f"run `fw import` to import the secrets in {file}"
     elif apps := [path for pattern in _APPS for path in glob(pattern)]:
-        more = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
+        advice = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
     else:
-        more = "run `fw init` to create a project, then `fw add NAME` to declare a secret"
-    return f"no factorywager.toml found in {where}, so {got}; {more}"
+        advice = "run `fw init` to create a project, then `fw add NAME` to declare a secret"
+    return f"no factorywager.toml found in {directory}, so {consequence}; {advice}"
 
 
 def warn_once(output: Output, text: str) -> None:
@@ -75,7 +77,7 @@ _LITERAL_BYTES: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01
 _FILES: Final = (".env", ".env.local")  # which programs read by themselves, and whose values they do not prefer
 
 
-def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
+def warn_of_other_values(output: Output, variables: Mapping[bytes, bytes]) -> None:
     """Name the files of the current directory that have other values than a program is given."""
     for file in _FILES:
         try:
@@ -87,7 +89,7 @@ def warn_of_other_values(output: Output, given: Mapping[bytes, bytes]) -> None:
         lines = frozenset(raw.splitlines())
         maybe = {
             name: value
-            for name, value in given.items()
+            for name, value in variables.items()
             if name + b"=" in raw and not _has_literal_value(raw, lines, name, value)
         }
         names = _find_differing(raw, file, maybe) if maybe else []
@@ -106,7 +108,7 @@ def _has_literal_value(raw: bytes, lines: Collection[bytes], name: bytes, value:
     return raw.count(name + b"=") == 1 and name + b"=" + value in lines and not value.translate(None, _LITERAL_BYTES)
 
 
-def _find_differing(raw: bytes, file: str, given: Mapping[bytes, bytes]) -> list[str]:
+def _find_differing(raw: bytes, file: str, variables: Mapping[bytes, bytes]) -> list[str]:
     from ..formats.classification import is_value
     from ..formats.dotenv import read_values
 
@@ -116,7 +118,7 @@ def _find_differing(raw: bytes, file: str, given: Mapping[bytes, bytes]) -> list
         return []  # its own programs report it
     differing = {
         name.decode(): other
-        for name, value in given.items()
+        for name, value in variables.items()
         if (other := values.get(name.decode())) and other.encode() != value
     }
     return [name for name, other in differing.items() if is_value(name, other)]

@@ -45,9 +45,12 @@ class VariableSelection:
         for layout in () if self._only else self._resolver.dotenv.layouts:
             base, known = layout.locate(".env"), {*self._resolver.list_settings(), *layout.table.variables}
             file = None if ".env" in layout.table.files else layout.read_file(base)
-            if file is not None and (left := [name for name in file.lines if name not in known]):
-                where = os.path.relpath(base)
-                warn(f"skipped {', '.join(left)} in {where}; to include that file, add it to `files` under [dotenv]")
+            if file is not None and (skipped := [name for name in file.lines if name not in known]):
+                relative_path = os.path.relpath(base)
+                warn(
+                    f"skipped {', '.join(skipped)} in {relative_path}; to include that file, add it to `files` "
+                    "under [dotenv]"
+                )
         if not self.settings:
             return {}
         from ..project.dotenv.settings import is_restricted

@@ -25,10 +25,10 @@ def is_read_under_broker(pipe: int) -> bool:
         return False
     if not any(map(_has_broker, _list_processes())):
         return False
-    wanted, give_up = os.fstat(pipe), time.monotonic() + _OPEN_TIMEOUT
+    pipe_stat, deadline = os.fstat(pipe), time.monotonic() + _OPEN_TIMEOUT
     while (
-        not (readers := [each for each in _list_processes() if _is_reading(each, wanted)])
-        and time.monotonic() < give_up
+        not (readers := [each for each in _list_processes() if _is_reading(each, pipe_stat)])
+        and time.monotonic() < deadline
     ):
         time.sleep(_POLL_INTERVAL)
     return any(map(_is_under_broker, readers))

@@ -40,28 +40,28 @@ class SupervisedCommand:
 
     def run(self, program: Program, given: CommandInput) -> tuple[Supervisor, int]:
         """Run the command, and again each time that its values change; returns its last supervisor and its status."""
-        earlier: tuple[Program, CommandInput] | None = None
+        previous: tuple[Program, CommandInput] | None = None
         while True:
             masking = self._create_masking(given.prepared) if self._masks else None
-            make = None if masking is None else masking.create_masker
+            make_masker = None if masking is None else masking.create_masker
             if sys.platform == "win32":
-                supervisor = Supervisor(program, make, self._watch, self._show)
+                supervisor = Supervisor(program, make_masker, self._watch, self._show)
             else:
-                supervisor = Supervisor(program, make, self._watch)
+                supervisor = Supervisor(program, make_masker, self._watch)
             try:
                 status = supervisor.run()
             except NotStartedError as error:
-                if earlier is None:
+                if previous is None:
                     raise
                 self._output.failure(f"{error}; restarting the previous command with its previous values", error.hint)
-                (program, given), earlier = earlier, None
+                (program, given), previous = previous, None
                 continue
             if masking is not None:
                 self._masked_counts.update(masking.masked_counts)
             if self._watch is None or not supervisor.replaced:
                 return supervisor, status
             supervisor.relay_in_background()
-            earlier = program, given
+            previous = program, given
             given = self._watch.take()
             program = self._make_program(given)
             self._output.note(f"restarted {given.argv[0]} because its variables changed")

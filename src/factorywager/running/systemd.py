@@ -18,11 +18,11 @@ def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: 
         DeadlineError: it has not ended in time.
     """
     program = find_program("systemd-creds", environment)
-    own = {name: value for name, value in environment.items() if name.startswith("SYSTEMD_")}
+    systemd_variables = {name: value for name, value in environment.items() if name.startswith("SYSTEMD_")}
     parts = ["[Service]\n"]
     for name, value in values.items():
-        command = Command([program, "encrypt", "--pretty", f"--name={name}", "-", "-"], own)
-        finished = RunProcess(command, deadline, given=value).perform()
+        command = Command([program, "encrypt", "--pretty", f"--name={name}", "-", "-"], systemd_variables)
+        finished = RunProcess(command, deadline, stdin_data=value).perform()
         if finished.status != 0:
             raise PlatformError(
                 f"cannot encrypt {name}: {finished.complaint or f'systemd-creds exited with status {finished.status}'}",

@@ -70,8 +70,8 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
         filters = tuple(each.strip() for each in inner[2].split("|")[1:])
         unknown = find_unknown_filter(filters)
         if unknown is not None:
-            near = suggest_name(unknown, FILTERS)
-            advice = f"did you mean {near}?" if near else f"available filters: {FILTER_NAMES}"
+            suggestion = suggest_name(unknown, FILTERS)
+            advice = f"did you mean {suggestion}?" if suggestion else f"available filters: {FILTER_NAMES}"
             raise TemplateError(f"unknown filter {unknown!r}; {advice}", line, column)
         parts.append(TemplateSlot(inner[1], filters, line, column))
     parts.append(text[at:])

@@ -41,7 +41,7 @@ class RunWatch(Generic[T]):
         operations: the store.
         signal_: the signal that the command gets when there is a change.
         restarts: whether it ends then.
-        again: finds the input that the command would be given now; called on a thread.
+        reload: finds the input that the command would be given now; called on a thread.
         paths: the files that matter, as they were last read.
         report: shows a line to the user.
     """
@@ -52,14 +52,14 @@ class RunWatch(Generic[T]):
         signal_: int,
         *,
         restarts: bool,
-        again: Callable[[], T],
+        reload: Callable[[], T],
         paths: Callable[[], Iterable[str]],
         report: Callable[[str], None],
     ) -> None:
         self.signal = signal_
         self.restarts = restarts
         self._operations = operations
-        self._reload = again
+        self._reload = reload
         self._paths = paths
         self._report = report
         self._noticed = threading.Event()
@@ -82,9 +82,9 @@ class RunWatch(Generic[T]):
         else:
             start_background_thread(self._listen_to_store, "watch")
 
-    def begin(self, given: T) -> None:
+    def begin(self, command_input: T) -> None:
         """Look for changes from now on: the command is about to start with this input."""
-        self._latest = self._announced = given
+        self._latest = self._announced = command_input
         self._files = self._stat_files()
         if any(status is not None and status.changed >= self._since for status in self._files.values()):
             self._noticed.set()  # it was written while we were reading
@@ -103,9 +103,9 @@ class RunWatch(Generic[T]):
     # --- for the supervisor -------------------------------------------------------------------
 
     def is_due(self) -> bool:
-        given = self._latest  # read once: a thread may find another at any moment
-        due = self._announced is not given
-        self._announced = given
+        command_input = self._latest  # read once: a thread may find another at any moment
+        due = self._announced is not command_input
+        self._announced = command_input
         return due
 
     def take(self) -> T:
@@ -129,10 +129,10 @@ class RunWatch(Generic[T]):
                 self._closed.wait(_RETRY_DELAY)
 
     def _poll(self) -> None:
-        again_at = inf
+        retry_at = inf
         while not self._closed.is_set():
             noticed = self._noticed.wait(_POLL_INTERVAL)
-            if not noticed and self._stat_files() == self._files and time.monotonic() < again_at:
+            if not noticed and self._stat_files() == self._files and time.monotonic() < retry_at:
                 continue
             self._wait_until_quiet()
             try:
@@ -144,9 +144,9 @@ class RunWatch(Generic[T]):
                         f"cannot reload, so the command keeps its current values: {error}"
                         + (f"; {error.hint}" if error.hint else "")
                     )
-                again_at = time.monotonic() + _RETRY_DELAY if isinstance(error, StoreError) else inf
+                retry_at = time.monotonic() + _RETRY_DELAY if isinstance(error, StoreError) else inf
                 continue
-            self._last_error, again_at = "", inf
+            self._last_error, retry_at = "", inf
             if found != self._latest:
                 self._latest = found
                 if sys.platform != "win32":  # there the supervisor polls `is_due`

@@ -178,8 +178,12 @@ def describe_fallback(reason: str, settings: Settings) -> str:
         f"no system keyring is available ({reason}); using the encrypted vault in {default_home(settings)}. "
         "Set FACTORYWAGER_STORE=vault to hide this warning."
     )
-    place = next(iter(detect_host_environments()), None)
-    return f"{text} When running {place.where}, {place.advice}." if place is not None and place.advice else text
+    environment = next(iter(detect_host_environments()), None)
+    return (
+        f"{text} When running {environment.where}, {environment.advice}."
+        if environment is not None and environment.advice
+        else text
+    )
 
 
 def _make_unreachable_error(error: UnavailableError, settings: Settings) -> UnavailableError:
@@ -218,7 +222,7 @@ def _uses_keyring(record: str | None, settings: Settings) -> bool:
     with suppress(OSError, UnavailableError):
         home, keyring = default_home(settings), find_keyring_name()
         return keyring != VAULT and any(
-            os.path.exists(os.path.join(home, room, keyring, "vault.header")) for room in os.listdir(home)
+            os.path.exists(os.path.join(home, folder, keyring, "vault.header")) for folder in os.listdir(home)
         )
     return False
 

@@ -45,13 +45,13 @@ class DryRunStore:
         self._store = store
         self._pending: dict[Ref, Secret] = {}
         # Instance attributes, so that `isinstance` finds a capability only if the wrapped store has it.
-        own = vars(self)
-        own.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
+        attributes = vars(self)
+        attributes.update({trait: getattr(store, trait) for trait in _TRAITS if hasattr(store, trait)})
         if isinstance(store, KeepsVersions):
-            own.update(versions=store.versions, get_version=store.get_version, restore=self._restore)
+            attributes.update(versions=store.versions, get_version=store.get_version, restore=self._restore)
         if isinstance(store, KnowsWriters):
-            own.update(list_foreign=store.list_foreign, get_foreign=store.get_foreign)
-            own.update(delete_foreign=self._delete_foreign)
+            attributes.update(list_foreign=store.list_foreign, get_foreign=store.get_foreign)
+            attributes.update(delete_foreign=self._delete_foreign)
 
     @property
     def name(self) -> str:
@@ -63,8 +63,8 @@ class DryRunStore:
         return cast("Any", self._store).dry_run_admin
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        held = self._pending.get(ref)
-        return (yield from self._store.get(ref, terms)) if held is None else Secret(held.bytes)
+        pending = self._pending.get(ref)
+        return (yield from self._store.get(ref, terms)) if pending is None else Secret(pending.bytes)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         return self.set_many(ref.service, {ref.name: value}, terms, options)

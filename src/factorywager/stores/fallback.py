@@ -38,15 +38,15 @@ def find_first(
         can_skip: whether the search continues after an error; otherwise the error is raised.
         tried: the stores without a result are appended here.
     """
-    for name, place in places:
+    for name, store in places:
         try:
-            answer = yield from ask(place)
+            result = yield from ask(store)
         except StoreError as error:
             if not can_skip(error):
                 raise
             tried.append(TriedStore(name, error))
             continue
-        if answer is not None:
-            return name, answer
+        if result is not None:
+            return name, result
         tried.append(TriedStore(name, None))
     return None

@@ -51,7 +51,7 @@ class FieldAccess(Protocol):
         """The fields of a secret, or of one of its versions; ``None`` if it is absent or has none."""
         ...
 
-    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
+    def change_fields(self, ref: Ref, terms: Terms, change: FieldsChange) -> Flow[bool]:
         """Replace the fields with the callback's result, without losing concurrent changes. ``None`` keeps them.
 
         Returns:
@@ -117,8 +117,8 @@ class FieldsStore:
             infos = yield from self._store.list(None, terms)
             return infos
         fields, infos = yield from self._read_both(service, self._store.list(service, terms), [], terms)
-        own = {info.name for info in infos}
-        infos += [Info(service, name, self.name) for name in _list_names(service, fields) if name not in own]
+        path_names = {info.name for info in infos}
+        infos += [Info(service, name, self.name) for name in _list_names(service, fields) if name not in path_names]
         return sorted(infos)
 
     def _exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -142,8 +142,8 @@ class FieldsStore:
         outcomes: dict[str, StoreError | None] = yield from self._store.set_each(service, others, terms, options)
         try:
             if names:
-                given = {name: values[name] for name in names}
-                yield from self._change(service, terms, lambda fields: _put_values(fields, given))
+                field_values = {name: values[name] for name in names}
+                yield from self._change(service, terms, lambda fields: _put_values(fields, field_values))
         except StoreError as error:
             return outcomes | dict.fromkeys(names, error)
         return outcomes | dict.fromkeys(names)
@@ -159,7 +159,7 @@ class FieldsStore:
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         fields = yield from self._read(ref.service, terms)
         if fields is not None and not (yield from self._has_path(ref, terms)):
-            return (yield from self._change(ref.service, terms, lambda now: _remove_field(now, ref.name)))
+            return (yield from self._change(ref.service, terms, lambda current: _remove_field(current, ref.name)))
         deleted: bool = yield from self._store.delete(ref, terms)
         if ref.name in (fields or ()):
             warn(f"{ref} still has a value, in the field {ref.name} of the secret {ref.service}", BestPracticeWarning)
@@ -177,20 +177,20 @@ class FieldsStore:
     # --- changes from a known state -----------------------------------------------------------
 
     def _revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        own: dict[str, str]
-        fields, own = yield from self._read_both(service, self._store.revisions(service, terms), {}, terms)
+        path_revisions: dict[str, str]
+        fields, path_revisions = yield from self._read_both(service, self._store.revisions(service, terms), {}, terms)
         found = {name: _compute_revision(fields, name) or "" for name in _list_names(service, fields)}
-        for name in sorted(found.keys() & own.keys()):
+        for name in sorted(found.keys() & path_revisions.keys()):
             warn(
                 f"the field {name} of the secret {service} is not synced, because {service}/{name} also exists; to use "
                 f"the field, delete {service}/{name} from the {self.name} store",
                 BestPracticeWarning,
             )
-        return found | own
+        return found | path_revisions
 
     def _revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
-        own = self._store.revision(ref, None if (since or "").startswith(_FIELD_REVISION_PREFIX) else since, terms)
-        fields, revision = yield from self._read_both(ref.service, own, None, terms)
+        request = self._store.revision(ref, None if (since or "").startswith(_FIELD_REVISION_PREFIX) else since, terms)
+        fields, revision = yield from self._read_both(ref.service, request, None, terms)
         return revision or _compute_revision(fields, ref.name)
 
     def _revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
@@ -265,10 +265,10 @@ class FieldsStore:
         fields = yield from _unless_denied(self._access.read_fields(_locate_secret(service), terms, version), None)
         return fields if fields is not None and self._access.is_service(fields) else None
 
-    def _read_both(self, service: str, own: Flow[T], denied: T, terms: Terms) -> Flow[tuple[Fields | None, T]]:
+    def _read_both(self, service: str, request: Flow[T], denied: T, terms: Terms) -> Flow[tuple[Fields | None, T]]:
         """The fields, and the result of a request about the paths below them, which a policy need not allow."""
         fields = yield from self._read(service, terms)
-        return fields, (yield from own if fields is None else _unless_denied(own, denied))
+        return fields, (yield from request if fields is None else _unless_denied(request, denied))
 
     def _has_path(self, ref: Ref, terms: Terms) -> Flow[bool]:
         value = yield from _unless_denied(self._store.get(ref, terms), None)
@@ -289,10 +289,10 @@ class FieldsStore:
                 found.append(name)
         return found
 
-    def _change(self, service: str, terms: Terms, make: FieldsChange) -> Flow[bool]:
+    def _change(self, service: str, terms: Terms, change: FieldsChange) -> Flow[bool]:
         yield self._lock.acquire(terms.deadline)
         try:
-            return (yield from self._access.change_fields(_locate_secret(service), terms, make))
+            return (yield from self._access.change_fields(_locate_secret(service), terms, change))
         finally:
             self._lock.release()
 
@@ -333,13 +333,13 @@ def _put_values(fields: Fields, values: Mapping[str, Secret]) -> Fields:
     return {**fields, **{name: _keep_type(value.reveal(), fields.get(name, "")) for name, value in values.items()}}
 
 
-def _keep_type(text: str, former: Any) -> Any:
+def _keep_type(text: str, previous: Any) -> Any:
     """A number stays a number, and so on, if the new value reads back exactly as it was given."""
-    if not isinstance(former, str):
+    if not isinstance(previous, str):
         with suppress(ValueError, RecursionError):
             field = json.loads(text)
             # Servers sort the keys of an object.
-            if type(field) is type(former) and text == json.dumps(
+            if type(field) is type(previous) and text == json.dumps(
                 field, ensure_ascii=False, allow_nan=False, sort_keys=True
             ):
                 return field

@@ -52,6 +52,6 @@ class TransfersFullEntries(Protocol):
         """These entries; ``None`` for an absent one."""
         ...
 
-    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
+    def merge_entries(self, incoming: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
         """Atomically store what ``decide`` returns for each entry. It may be called more than once."""
         ...

@@ -40,8 +40,8 @@ def detect_host_environments() -> list[HostEnvironment]:
 def match_host_environments(environ: Mapping[str, str], read: FileReader) -> list[HostEnvironment]:
     """Like `detect_host_environments`, for the given variables and files."""
     found = [
-        look(environ, read)
-        for look in (
+        detect(environ, read)
+        for detect in (
             _detect_flatpak,
             _detect_snap,
             _detect_container,
@@ -51,7 +51,7 @@ def match_host_environments(environ: Mapping[str, str], read: FileReader) -> lis
             _detect_systemd_service,
         )
     ]
-    return [place for place in found if place is not None]
+    return [host for host in found if host is not None]
 
 
 def _detect_flatpak(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:

@@ -164,7 +164,7 @@ class MemoryStore:
     pulse = stamps  # as version 1.3 calls it
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
-        def look() -> Flow[Snapshot]:
+        def take_snapshot() -> Flow[Snapshot]:
             yield from _no_effect()
             with self._lock:
                 return {
@@ -173,7 +173,7 @@ class MemoryStore:
                     if service is None or ref.service == service
                 }
 
-        watch = SnapshotWatch(self.name, look)
+        watch = SnapshotWatch(self.name, take_snapshot)
         yield from watch.start()
         return watch
 

@@ -57,7 +57,7 @@ def parse_origin(url: str, port: int, what: str, hint: str) -> str:
             hint="use https://; plain http:// is only allowed for localhost",
         )
     try:
-        given = parts.port or port
+        actual_port = parts.port or port
     except ValueError:
         raise ArgumentValueError(f"{what} has an invalid port", hint="use a port number up to 65535") from None
-    return f"{scheme}://{f'[{host}]' if ':' in host else host}:{given}"
+    return f"{scheme}://{f'[{host}]' if ':' in host else host}:{actual_port}"

@@ -48,20 +48,20 @@ class Plugins:
             packages = " and ".join(sorted(package or value for value, package in points))
             raise self.make_error(name, f"is provided by more than one package: {packages}", "uninstall one of them")
         (((_, package), point),) = points.items()
-        advice = f"update or uninstall {package}" if package else None
+        hint = f"update or uninstall {package}" if package else None
         try:
-            return point.load(), advice
+            return point.load(), hint
         except Exception as error:
-            raise self.make_load_error(name, error, advice) from error
+            raise self.make_load_error(name, error, hint) from error
 
     def make_load_error(self, name: str, error: Exception, hint: str | None) -> UnavailableError:
         """Return the error for a plugin that raised an exception while loading."""
         missing = f" ({error.name})" if isinstance(error, ImportError) and error.name else ""
         return self.make_error(name, f"failed to load: {type(error).__name__}{missing}", hint)
 
-    def make_error(self, name: str, what: str, hint: str | None = None) -> UnavailableError:
+    def make_error(self, name: str, problem: str, hint: str | None = None) -> UnavailableError:
         """Return the error for a plugin that cannot be used."""
-        return UnavailableError(f"the {self.kind} {name!r} {what}", hint=hint)
+        return UnavailableError(f"the {self.kind} {name!r} {problem}", hint=hint)
 
     def _points(self) -> Sequence[EntryPoint]:
         from importlib.metadata import entry_points

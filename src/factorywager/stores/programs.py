@@ -53,10 +53,10 @@ def resolve_path_variable(name: str) -> str | None:
 def run_store_command(
     argv: Sequence[str],
     deadline: Deadline,
-    given: bytes | None = None,
+    stdin: bytes | None = None,
     *,
-    here: bool = False,
-    longest: int = _MAX_OUTPUT_SIZE,
+    in_cwd: bool = False,
+    max_output: int = _MAX_OUTPUT_SIZE,
 ) -> Flow[ProcessResult]:
     """Run a command without a terminal, with its messages in English.
 
@@ -73,6 +73,6 @@ def run_store_command(
     environment |= {name: path for name in _PATH_VARIABLES if (path := resolve_path_variable(name))}
     environment["LC_ALL"] = "C.UTF-8"
     program = argv[0] if os.path.isabs(argv[0]) else find_program(argv[0], environment)
-    command = Command([program, *argv[1:]], environment, None if here else user_home())
-    done: ProcessResult = yield RunProcess(command, deadline, given=given, longest=longest)
+    command = Command([program, *argv[1:]], environment, None if in_cwd else user_home())
+    done: ProcessResult = yield RunProcess(command, deadline, stdin_data=stdin, max_output=max_output)
     return done

@@ -96,13 +96,13 @@ class BuiltInProvider:
         if not isinstance(self._store, str):
             return self._store(settings)
         module, _, name = self._store.partition(":")
-        make = getattr(import_module(f".{module}", __package__), name)
-        store: Store = make(find_store_address(self.name, settings)) if self.placed else make()
+        factory = getattr(import_module(f".{module}", __package__), name)
+        store: Store = factory(find_store_address(self.name, settings)) if self.placed else factory()
         return store
 
-    def with_factory(self, make: Callable[[Settings], Store]) -> BuiltInProvider:
-        """Return a copy of this provider that opens its store with ``make``."""
-        return BuiltInProvider(self.name, self.summary, make, self.platforms, native=self.native, placed=self.placed)
+    def with_factory(self, factory: Callable[[Settings], Store]) -> BuiltInProvider:
+        """Return a copy of this provider that opens its store with ``factory``."""
+        return BuiltInProvider(self.name, self.summary, factory, self.platforms, native=self.native, placed=self.placed)
 
 
 class KeyPrompt:
@@ -128,8 +128,8 @@ def is_supported(provider: Provider) -> bool:
 
 def find_store_address(name: str, settings: Settings) -> str:
     """Return the address that follows ``NAME://`` in the store setting, or an empty string if there is none."""
-    named, _, place = settings.store.partition("://")
-    return place if named == name else ""
+    scheme, _, address = settings.store.partition("://")
+    return address if scheme == name else ""
 
 
 NATIVE: Final = (

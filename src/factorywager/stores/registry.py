@@ -93,7 +93,7 @@ def _open_aws(settings: Settings) -> Store:
 def _open_team(settings: Settings) -> Store:
     from .team.store import TeamStore
 
-    return TeamStore(find_store_address("team", settings), settings, keeper=open_user_store)
+    return TeamStore(find_store_address("team", settings), settings, key_store=open_user_store)
 
 
 def _open_forwarded(settings: Settings) -> Store:
@@ -152,9 +152,9 @@ class Registry:
     def __init__(self, built_in: Mapping[str, BuiltInProvider] = BY_NAME) -> None:
         self._built_in = built_in
 
-    def with_factory(self, name: str, make: Callable[[Settings], Store]) -> Registry:
+    def with_factory(self, name: str, factory: Callable[[Settings], Store]) -> Registry:
         """The same registry, with another way to open one of the built-in stores."""
-        return Registry({**self._built_in, name: self._built_in[name].with_factory(make)})
+        return Registry({**self._built_in, name: self._built_in[name].with_factory(factory)})
 
     # --- looking up ---------------------------------------------------------------------------
 
@@ -202,14 +202,14 @@ class Registry:
         if (isolated := get_isolated_store()) is not None:
             return FixedChoice(isolated)
         text, origin = settings.find(STORE)
-        name, place, _ = (text or AUTO).partition("://")
+        name, separator, _ = (text or AUTO).partition("://")
         if name == AUTO:
             return self.open_default(settings)
         source = (
             "" if origin == "flag" else describe_origin(STORE, origin)
         )  # the user who gave the option knows its source
         provider = self.provider(name, source)
-        if place and not getattr(provider, "placed", False):
+        if separator and not getattr(provider, "placed", False):
             raise ArgumentValueError(
                 f"the {name} store does not accept an address",
                 hint=f"remove :// and the address, leaving just `{name}`",
@@ -267,9 +267,9 @@ def open_store_lazily(store: str | None = None) -> StoreChoice:
     settings = Settings.current(store=store)
     if store == "memory":
         return LazyChoice(lambda: _choose_memory(settings))
-    chosen = store and get_isolated_store() is None  # a store that is chosen during such a test ends with it
-    made = PROVIDERS.choice(settings) if chosen else None
-    return LazyChoice(lambda: PROVIDERS.choice(settings), made)
+    choose_now = store and get_isolated_store() is None  # a store that is chosen during such a test ends with it
+    choice = PROVIDERS.choice(settings) if choose_now else None
+    return LazyChoice(lambda: PROVIDERS.choice(settings), choice)
 
 
 def _choose_memory(settings: Settings) -> StoreChoice:
@@ -340,8 +340,8 @@ def open_provider(provider: Provider, settings: Settings, registry: Registry = P
     except Exception as error:
         if (reason := understood(error)) is not error:
             raise reason from None
-        what = f"raised {type(error).__name__} while opening its store"
-        raise _plugins().make_error(provider.name, what) from error
+        problem = f"raised {type(error).__name__} while opening its store"
+        raise _plugins().make_error(provider.name, problem) from error
 
 
 def _plugins() -> Plugins:
@@ -364,9 +364,9 @@ def _suggest_store(name: str, known: Sequence[str]) -> str:
     """The hint for an unknown store.  It never repeats ``name``, which could be a secret."""
     from ..model.suggestions import suggest_name
 
-    near = _STORE_ALIASES.get(name.lower()) or suggest_name(name, known)
+    suggestion = _STORE_ALIASES.get(name.lower()) or suggest_name(name, known)
     available = f"stores: {', '.join(known)}"
-    return f"did you mean `{near}`? Available {available}" if near else f"available {available}"
+    return f"did you mean `{suggestion}`? Available {available}" if suggestion else f"available {available}"
 
 
 def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provider:
@@ -377,18 +377,18 @@ def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provide
             f"unknown store {name!r}" + (f" (from {source})" if source else ""),
             hint=_suggest_store(name, names()),
         )
-    make, advice = found
+    factory, hint = found
     try:
-        provider = make()
+        provider = factory()
     except Exception as error:
-        raise plugins.make_load_error(name, error, advice) from error
-    lacking = [member for member in _REQUIRED_ATTRIBUTES if not hasattr(provider, member)]
-    if lacking or getattr(provider, "name", None) != name:
-        what = (
-            f"is missing required attributes: {', '.join(lacking)}"
-            if lacking
+        raise plugins.make_load_error(name, error, hint) from error
+    missing = [attribute for attribute in _REQUIRED_ATTRIBUTES if not hasattr(provider, attribute)]
+    if missing or getattr(provider, "name", None) != name:
+        problem = (
+            f"is missing required attributes: {', '.join(missing)}"
+            if missing
             else "has a `name` that differs from its entry point's name"
         )
-        raise plugins.make_error(name, what, advice)
-    served: Provider = provider
-    return served
+        raise plugins.make_error(name, problem, hint)
+    checked: Provider = provider
+    return checked

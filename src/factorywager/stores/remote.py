@@ -58,9 +58,11 @@ class Throttle:
         Raises:
             DeadlineError: the deadline comes before.
         """
-        left = self._until - monotonic()
-        if left > 0.0:
-            yield from _sleep(left, deadline, f"the service is rate limiting requests; try again in {left:.0f} s")
+        remaining = self._until - monotonic()
+        if remaining > 0.0:
+            yield from _sleep(
+                remaining, deadline, f"the service is rate limiting requests; try again in {remaining:.0f} s"
+            )
 
 
 def send_with_retries(
@@ -82,28 +84,28 @@ def send_with_retries(
     maybe_applied = False
     while True:
         yield from throttle.wait(deadline)
-        answer = yield from send()
-        if not answer.retryable:
-            return answer, maybe_applied
-        throttle.record_retry_after(answer.wait)
-        failures = failures + 1 if answer.failure is not None else 0
+        response = yield from send()
+        if not response.retryable:
+            return response, maybe_applied
+        throttle.record_retry_after(response.wait)
+        failures = failures + 1 if response.failure is not None else 0
         if failures == _MAX_CONNECT_ATTEMPTS:
-            raise translate(answer)
-        maybe_applied = maybe_applied or answer.status >= 500 or answer.failure is not None
+            raise translate(response)
+        maybe_applied = maybe_applied or response.status >= 500 or response.failure is not None
         attempt += 1
-        if answer.failure is not None:
+        if response.failure is not None:
             yield from back_off(attempt, deadline, _BUSY_HINT)
-        elif answer.wait is None:
+        elif response.wait is None:
             yield from _sleep(_add_jitter(min(_MAX_BUSY_BACKOFF, 0.05 * 2 ** min(attempt, 10))), deadline, _BUSY_HINT)
 
 
 def map_names(
-    names: Sequence[str], one: Callable[[str], Flow[T]], terms: Terms, *, reads: bool = False
+    names: Sequence[str], request: Callable[[str], Flow[T]], terms: Terms, *, reads: bool = False
 ) -> Flow[dict[str, T]]:
-    """Call ``one`` for each name and return the results: concurrently if the server is slow, otherwise in order.
+    """Call ``request`` for each name and return the results: concurrently if the server is slow, otherwise in order.
 
     Args:
-        reads: whether ``one`` changes nothing. If so, asyncio runs all sequential requests on one worker thread,
+        reads: whether ``request`` changes nothing. If so, asyncio runs all sequential requests on one worker thread,
             because with a fast server, handing each request to a worker takes as long as the response.
     """
     names = list(dict.fromkeys(names))
@@ -114,12 +116,12 @@ def map_names(
         """Stop when the average response time exceeds the threshold, or the calling task is canceled."""
         began = monotonic()
         for count, name in enumerate(names[1:], 1):
-            found[name] = yield from one(name)
+            found[name] = yield from request(name)
             if is_abandoned or monotonic() - began > count * _PARALLEL_THRESHOLD:
                 break
 
     for first in names[:1]:  # logs in, and connects
-        found[first] = yield from one(first)
+        found[first] = yield from request(first)
     try:
         if reads:
             yield Work(lambda: blocking.run(run_sequentially()), terms.deadline, _TIMEOUT_MESSAGE)
@@ -131,18 +133,18 @@ def map_names(
     if not rest:
         return found
 
-    def lane(mine: Sequence[str]) -> Flow[dict[str, T]]:
+    def run_batch(batch: Sequence[str]) -> Flow[dict[str, T]]:
         results = {}
-        for name in mine:
-            results[name] = yield from one(name)
+        for name in batch:
+            results[name] = yield from request(name)
         return results
 
-    lanes = [lane(rest[at::_MAX_CONCURRENCY]) for at in range(min(_MAX_CONCURRENCY, len(rest)))]
-    ended: list[FlowResult[dict[str, T]]] = yield Gather(lanes, terms.deadline, _TIMEOUT_MESSAGE)
-    for one_lane in ended:
-        if one_lane.failure is not None:
-            raise one_lane.failure
-        found.update(one_lane.result or {})
+    batches = [run_batch(rest[at::_MAX_CONCURRENCY]) for at in range(min(_MAX_CONCURRENCY, len(rest)))]
+    outcomes: list[FlowResult[dict[str, T]]] = yield Gather(batches, terms.deadline, _TIMEOUT_MESSAGE)
+    for outcome in outcomes:
+        if outcome.failure is not None:
+            raise outcome.failure
+        found.update(outcome.result or {})
     return found
 
 
@@ -166,14 +168,14 @@ class ConcurrentBulkMixin:
     def set_each(
         self: _SingleRequestStore, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[dict[str, StoreError | None]]:
-        def one(name: str) -> Flow[StoreError | None]:
+        def request(name: str) -> Flow[StoreError | None]:
             try:
                 yield from self.set(Ref(service, name), values[name], terms, options)
             except StoreError as error:
                 return error
             return None
 
-        return (yield from map_names(list(values), one, terms))
+        return (yield from map_names(list(values), request, terms))
 
 
 class _BatchStore(Protocol):

@@ -112,18 +112,18 @@ class ServiceErrors:
         self._rejected_hint = refused
         self._unavailable_hint = away
 
-    def __call__(self, answer: RestResponse) -> StoreError:
-        error = answer.failure or self._make_error(answer)
+    def __call__(self, response: RestResponse) -> StoreError:
+        error = response.failure or self._make_error(response)
         error.store = self._store
-        error.native = answer.kind or None
+        error.native = response.kind or None
         return error
 
-    def _make_error(self, answer: RestResponse) -> StoreError:
-        meaning = self._meanings.get(answer.kind) or self._meanings.get(answer.status)
-        if meaning is not None:
-            error, message, hint = meaning
+    def _make_error(self, response: RestResponse) -> StoreError:
+        spec = self._meanings.get(response.kind) or self._meanings.get(response.status)
+        if spec is not None:
+            error, message, hint = spec
             return error(message, hint=hint)
-        if answer.retryable or answer.status >= 500:
+        if response.retryable or response.status >= 500:
             return UnavailableError.for_now(f"{self._service} is temporarily unavailable", hint=self._unavailable_hint)
         return PlatformError(f"{self._service} rejected the request", hint=self._rejected_hint)
 
@@ -158,8 +158,8 @@ class BearerAccess(NamedTuple):
     more: Mapping[str, str] = MappingProxyType({})
 
     def headers(self, action: str, body: bytes | None) -> Mapping[str, str]:
-        kind = {} if body is None else {"Content-Type": "application/json"}
-        return {"Authorization": f"Bearer {self.token}", **self.more, **kind}
+        content_type = {} if body is None else {"Content-Type": "application/json"}
+        return {"Authorization": f"Bearer {self.token}", **self.more, **content_type}
 
 
 class RestIdentity(Protocol):
@@ -219,17 +219,17 @@ class RestClient:
             DeadlineError: it did not respond in time.
             AuthenticationError: there are no credentials.
         """
-        given = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
 
         def send() -> Flow[RestResponse]:
-            answer = yield from self._send(method, path, given, terms, action)
-            if answer.status == _UNAUTHORIZED:  # the token may have expired early
+            response = yield from self._send(method, path, data, terms, action)
+            if response.status == _UNAUTHORIZED:  # the token may have expired early
                 self.identity.forget()
-                answer = yield from self._send(method, path, given, terms, action)
-            return answer
+                response = yield from self._send(method, path, data, terms, action)
+            return response
 
-        answer, doubtful = yield from send_with_retries(send, terms.deadline, self._translate, self._throttle)
-        return answer._replace(doubtful=doubtful)
+        response, doubtful = yield from send_with_retries(send, terms.deadline, self._translate, self._throttle)
+        return response._replace(doubtful=doubtful)
 
     def _send(self, method: str, path: str, body: bytes | None, terms: Terms, action: str) -> Flow[RestResponse]:
         access = yield from self.identity.access(terms)
@@ -240,7 +240,7 @@ class RestClient:
             terms.deadline,
             headers=access.headers(action, body),
             body=body,
-            largest=self._max_size,
+            max_size=self._max_size,
         )
         return (yield from _send_once(request, self._parse, terms))
 
@@ -316,7 +316,7 @@ def _send_once(
         if terms.deadline.passed:
             raise
         return RestResponse(0, "", {}, error)
-    answer = parse(reply.status, reply.body)
+    response = parse(reply.status, reply.body)
     reply.body[:] = bytes(len(reply.body))
     challenge = reply.headers.get("WWW-Authenticate", "") if reply.status == _UNAUTHORIZED else ""
-    return answer._replace(wait=reply.retry_after, challenge=challenge)
+    return response._replace(wait=reply.retry_after, challenge=challenge)

@@ -37,19 +37,19 @@ class SnapshotWatch:
             yield Pause(_POLL_INTERVAL)
             if self._closed:
                 raise UnavailableError.for_now("the watch was closed", store=self._store)
-            now = yield from self._poll()
-            self._pending = list(self._differences(now))
-            self._known = now
+            current = yield from self._poll()
+            self._pending = list(self._differences(current))
+            self._known = current
         return self._pending.pop(0)
 
     def close(self) -> None:
         self._closed = True
         self._pending.clear()
 
-    def _differences(self, now: Snapshot) -> list[Change]:
+    def _differences(self, current: Snapshot) -> list[Change]:
         before = self._known
-        found = [Change(ChangeKind.DELETED, *ref, self._store) for ref in before if ref not in now]
-        for ref, revision in now.items():
+        found = [Change(ChangeKind.DELETED, *ref, self._store) for ref in before if ref not in current]
+        for ref, revision in current.items():
             if ref not in before:
                 found.append(Change(ChangeKind.CREATED, *ref, self._store))
             elif before[ref] != revision:

@@ -135,11 +135,11 @@ class SplitKeyring:
             return cast("Watch", (yield from self._select(service).watch(service, terms)))
         from .snapshots import SnapshotWatch
 
-        def look() -> Flow[Snapshot]:
+        def take_snapshot() -> Flow[Snapshot]:
             infos = yield from self.list(None, Terms(Deadline(terms.deadline.seconds), terms.interactive))
             return {Ref(info.service, info.name): hash(info.modified) for info in infos}
 
-        watch = SnapshotWatch(self.name, look)
+        watch = SnapshotWatch(self.name, take_snapshot)
         yield from watch.start()
         return watch
 
@@ -194,8 +194,8 @@ class SplitKeyring:
             return new._replace(created=old.created, former=() if is_protected(new.present.value) else old.former)
 
         yield from self._ensure_vault(terms)
-        wholes = [FullEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]
-        yield from self.vault.merge_entries(wholes, replace, terms)
+        entries = [FullEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]
+        yield from self.vault.merge_entries(entries, replace, terms)
 
     def _ensure_vault(self, terms: Terms) -> Flow[None]:
         """If the vault was removed, do not let a write create one whose key is in a file."""

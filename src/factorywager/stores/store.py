@@ -132,8 +132,8 @@ def check_options(store: Store, options: Options) -> None:
         )
     if not options.specific:
         return
-    own: Sequence[Option[Any]] = getattr(store, "options", ())
-    declared = {option.name: option for option in own}
+    supported: Sequence[Option[Any]] = getattr(store, "options", ())
+    declared = {option.name: option for option in supported}
     for name, value in options.specific.items():
         if name in declared:
             declared[name].read(value)

@@ -113,7 +113,7 @@ class AgePlugin:
             return self._try_pins(requests)
 
     def _try_pins(self, requests: Sequence[Stanza]) -> bytes | None:
-        left = ATTEMPTS
+        attempts_left = ATTEMPTS
         while True:
             self._typed = {}
             results, error = self._run("identity-v1", requests, "file-key")
@@ -127,8 +127,8 @@ class AgePlugin:
                 return None
             if not self._typed or self._dialog is None:
                 raise _make_plugin_error(self.name, f"failed: {error}")
-            left -= 1
-            if not left or _LOCKED_OUT.search(error):
+            attempts_left -= 1
+            if not attempts_left or _LOCKED_OUT.search(error):
                 raise AuthenticationError(
                     f"{self.name}: {error}", hint="check the PIN; a device locks itself after too many wrong ones"
                 )

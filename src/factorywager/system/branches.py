@@ -67,12 +67,12 @@ def find_branch(
     if any("\n" in path for path in paths) or is_planted(os.path.join(top, ".git"), start):
         return None
     commits = _run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
-    own = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
-    trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in own]
-    refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *own])
+    committed_refs = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])
+    trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in committed_refs]
+    refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *committed_refs])
     files = [(Branch(top, ref), path) for ref in refs for path in paths]
     names = os.fsencode("".join(f"{branch.name_file(path)}\n" for branch, path in files))
-    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", given=names) or b""
+    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
     read_blob = cache(lambda name: _run_git(top, "cat-file", "blob", name) or b"")
     for (branch, path), answer in zip(files, answers.split(b"\n"), strict=False):
         if answer.startswith(b"blob ") and accepts(path, read_blob(answer[5:].decode())):
@@ -80,11 +80,11 @@ def find_branch(
     return None
 
 
-def _run_git(top: str, *arguments: str, given: bytes | None = None) -> bytes | None:
+def _run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails."""
     try:
         command = git(*arguments)._replace(directory=top)
-        finished = RunProcess(command, Deadline(_TIMEOUT), given=given, longest=_MAX_OUTPUT).perform()
+        finished = RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin, max_output=_MAX_OUTPUT).perform()
     except PlatformError:
         return None
     return None if finished.status else finished.output

@@ -95,7 +95,9 @@ class ChildProcess:
     def __enter__(self) -> ChildProcess:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, at: TracebackType | None) -> None:
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
         self.stop()
 
     @property
@@ -148,9 +150,9 @@ class ChildProcess:
         """
         assert self._process.stdin is not None
         with memoryview(data) as rest:
-            done = 0
-            while done < len(rest):
-                done += self._process.stdin.write(rest[done:]) or 0
+            written = 0
+            while written < len(rest):
+                written += self._process.stdin.write(rest[written:]) or 0
 
     def lines(self, timeout: float) -> Iterator[bytes]:
         """The lines of its standard output, without their ends.
@@ -243,23 +245,23 @@ class ChildProcess:
 
         Those may hold its output open. On macOS, a pipe that closes takes the place of the pidfd.
         """
-        ending = None
+        write_end = None
         if os.name != "nt":
-            self._watch, ending = os.pipe()
+            self._watch, write_end = os.pipe()
 
-        def attend() -> None:
+        def reap() -> None:
             try:
                 self._process.wait()
                 self._kill_group()  # at once, while no other process can have its number
             finally:
-                if ending is not None:
-                    os.close(ending)
+                if write_end is not None:
+                    os.close(write_end)
 
         try:
-            self._in_thread(attend)
+            self._in_thread(reap)
         except RuntimeError:  # the system starts no thread
-            if ending is not None:
-                os.close(ending)
+            if write_end is not None:
+                os.close(write_end)
             raise
 
     def _wait_for_status(self, deadline: Deadline) -> int | None:
@@ -296,8 +298,8 @@ class ChildProcess:
         """Read its standard error, on a thread: a program that complains at length must not wait for a reader."""
         assert self._process.stderr is not None
         with suppress(OSError, ValueError):
-            while heard := self._process.stderr.read(1 << 12):
-                self._stderr += heard[: _MAX_STDERR - len(self._stderr)]
+            while chunk := self._process.stderr.read(1 << 12):
+                self._stderr += chunk[: _MAX_STDERR - len(self._stderr)]
 
 
 def _open_pidfd(pid: int) -> int | None:

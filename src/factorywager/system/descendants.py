@@ -104,6 +104,6 @@ def _run_ps(*options: str) -> list[bytes]:
     from .processes import Command, RunProcess
 
     with suppress(FactoryWagerError):
-        listed = RunProcess(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), longest=_PS_OUTPUT).perform()
+        listed = RunProcess(Command(["/bin/ps", *options], {}), Deadline(_PS_TIMEOUT), max_output=_PS_OUTPUT).perform()
         return listed.output.splitlines()
     return []

@@ -21,7 +21,7 @@ STDERR: Final = 2
 _DETACH_FLAGS: Final = getattr(subprocess, "DETACHED_PROCESS", 0) | getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
 
 
-def run_with_input(command: Command, given: memoryview, deadline: Deadline) -> int:
+def run_with_input(command: Command, stdin_data: memoryview, deadline: Deadline) -> int:
     """Give a program its standard input, and wait for its end; what it leaves running goes on.
 
     Returns:
@@ -33,7 +33,7 @@ def run_with_input(command: Command, given: memoryview, deadline: Deadline) -> i
     """
     process = _start(command, subprocess.DEVNULL, subprocess.DEVNULL)
     try:
-        process.communicate(given, deadline.remaining())  # type: ignore[arg-type]  # any buffer will do
+        process.communicate(stdin_data, deadline.remaining())  # type: ignore[arg-type]  # any buffer will do
     except subprocess.TimeoutExpired:
         process.kill()
         process.wait()
@@ -42,12 +42,12 @@ def run_with_input(command: Command, given: memoryview, deadline: Deadline) -> i
 
 
 def start_detached(
-    command: Command, given: Sequence[bytes | memoryview], timeout: float, errors: int | None = None
+    command: Command, stdin_data: Sequence[bytes | memoryview], timeout: float, errors: int | None = None
 ) -> bytes:
     """Start a program, give it its standard input, and wait until it closes its standard output.
 
     Args:
-        given: its standard input, in pieces.
+        stdin_data: its standard input, in pieces.
         timeout: seconds for that, in which it must read all of it, too.
         errors: the descriptor that becomes its standard error.
 
@@ -61,18 +61,18 @@ def start_detached(
     process = _start(command, subprocess.PIPE, subprocess.DEVNULL if errors is None else errors)
     assert process.stdin is not None
     assert process.stdout is not None
-    is_late = threading.Event()
+    timed_out = threading.Event()
 
-    def end() -> None:
-        is_late.set()
+    def kill_on_timeout() -> None:
+        timed_out.set()
         process.kill()
 
     # it may neither read nor answer, and on Windows nothing but its end interrupts a pipe
-    timer = threading.Timer(timeout, end)
+    timer = threading.Timer(timeout, kill_on_timeout)
     timer.start()
     try:
         with process.stdout as output:
-            _feed_stdin(process.stdin, given)
+            _feed_stdin(process.stdin, stdin_data)
             answer = output.read()
     except BaseException:
         process.kill()
@@ -81,7 +81,7 @@ def start_detached(
     finally:
         timer.cancel()
         timer.join()
-    if is_late.is_set():
+    if timed_out.is_set():
         process.wait()
         raise Deadline(timeout).error("the background process did not respond")
     process.returncode = 0  # it is not waited for, and Python would warn of that
@@ -104,12 +104,12 @@ def start_tied_to_parent(command: Command) -> IO[bytes]:
     return process.stdin
 
 
-def _feed_stdin(stream: IO[bytes], given: Sequence[bytes | memoryview]) -> None:
+def _feed_stdin(stream: IO[bytes], stdin_data: Sequence[bytes | memoryview]) -> None:
     with suppress(OSError), stream:  # it may have ended; what it printed shows why
-        for piece in given:
-            done = 0
-            while done < len(piece):
-                done += stream.write(piece[done:]) or 0
+        for piece in stdin_data:
+            written = 0
+            while written < len(piece):
+                written += stream.write(piece[written:]) or 0
 
 
 def _start(command: Command, output: int, errors: int) -> subprocess.Popen[bytes]:
@@ -133,11 +133,11 @@ class CompanionProcess:
     """
 
     def __init__(self, command: Command, *, shown: bool = False) -> None:
-        self.socket, theirs = socket.socketpair()
-        with theirs:
+        self.socket, child_socket = socket.socketpair()
+        with child_socket:
             try:
                 errors = STDERR if shown else subprocess.DEVNULL
-                self._process = start(command, theirs.fileno(), theirs.fileno(), errors)
+                self._process = start(command, child_socket.fileno(), child_socket.fileno(), errors)
             except BaseException:
                 self.socket.close()
                 raise

@@ -46,9 +46,9 @@ def git(*arguments: str, repository: str | None = None) -> Command:
     Raises:
         PlatformError: git is not installed.
     """
-    place = () if repository is None else (f"--git-dir={repository}",)
-    argv = [find_program("git", os.environ), *_SETTINGS, *place, *arguments]
-    return Command(argv, _environment(os.environ, own=repository is None))
+    git_dir = () if repository is None else (f"--git-dir={repository}",)
+    argv = [find_program("git", os.environ), *_SETTINGS, *git_dir, *arguments]
+    return Command(argv, _environment(os.environ, is_current_repository=repository is None))
 
 
 def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
@@ -59,7 +59,7 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     directory, name = os.path.split(os.path.realpath(path))
     try:
         command = git("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
-        finished = yield RunProcess(command, deadline, longest=_MAX_FILE_SIZE)
+        finished = yield RunProcess(command, deadline, max_output=_MAX_FILE_SIZE)
     except PlatformError:  # there is no git
         return None
     return None if finished.status else finished.output
@@ -88,10 +88,11 @@ def reject_tracked(path: str) -> None:
         )
 
 
-def _environment(outer: Mapping[str, str], *, own: bool) -> dict[str, str]:
+def _environment(outer: Mapping[str, str], *, is_current_repository: bool) -> dict[str, str]:
     kept = {
         name: value
         for name, value in outer.items()
-        if not name.startswith("GIT_") or (own and (name in _HOOK_VARIABLES or name.startswith(_CONFIG_PREFIXES)))
+        if not name.startswith("GIT_")
+        or (is_current_repository and (name in _HOOK_VARIABLES or name.startswith(_CONFIG_PREFIXES)))
     }
     return kept | _ENVIRONMENT

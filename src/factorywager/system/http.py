@@ -154,7 +154,7 @@ class HttpRequest(Request[HttpResponse]):
     Args:
         headers, body: may be secret; no error and no ``repr`` shows them, nor the URL's path and query.
         deadline: for finding the host, connecting, TLS, sending, and the reply's last byte, together.
-        largest: bytes of body to accept.
+        max_size: bytes of body to accept.
 
     Raises:
         UnavailableError: the server cannot be reached, or ended the connection before the reply was complete.
@@ -176,10 +176,10 @@ class HttpRequest(Request[HttpResponse]):
         *,
         headers: Mapping[str, str] | None = None,
         body: bytes | bytearray | None = None,
-        largest: int = MAX_BODY_SIZE,
+        max_size: int = MAX_BODY_SIZE,
     ) -> None:
         self._client, self._method, self._deadline = client, method, deadline
-        self._headers, self._body, self._largest = headers or {}, body, largest
+        self._headers, self._body, self._largest = headers or {}, body, max_size
         self._origin, self._target = _split(url)
 
     def __repr__(self) -> str:

@@ -39,12 +39,12 @@ class RefusedByProxyError(OSError):
 
     def translate(self, host: str, hint: str | None) -> FactoryWagerError:
         """The error to raise in its place."""
-        what = f"cannot connect to {host}: the proxy returned HTTP {self.status}"
+        message = f"cannot connect to {host}: the proxy returned HTTP {self.status}"
         if self.status >= 500:
-            return UnavailableError.for_now(what, hint=hint)
+            return UnavailableError.for_now(message, hint=hint)
         if self.status == 407:
             hint = "the proxy requires credentials: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
-        return PlatformError(what, hint=hint)
+        return PlatformError(message, hint=hint)
 
 
 class HttpConnection:
@@ -100,10 +100,10 @@ class HttpConnection:
             self._connect()
         self._sock.sendall(head + body if body else head)
 
-    def receive(self, largest: int) -> tuple[ResponseHead, bytearray]:
+    def receive(self, max_size: int) -> tuple[ResponseHead, bytearray]:
         """The reply to it, whose body has at most so many bytes."""
         head = ResponseHead(self._incoming)
-        return head, head.body(self._incoming, largest)
+        return head, head.body(self._incoming, max_size)
 
     def _connect(self) -> None:
         if self._unix_socket is not None:

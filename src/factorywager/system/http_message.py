@@ -118,10 +118,10 @@ class ReceiveBuffer:
         del self._data[:size]
         return taken
 
-    def rest(self, largest: int) -> bytearray:
+    def rest(self, max_size: int) -> bytearray:
         """Everything until the connection ends."""
         while self._receive():
-            if len(self._data) > largest:
+            if len(self._data) > max_size:
                 raise TooLargeError
         return self.take(len(self._data))
 
@@ -150,18 +150,18 @@ class ResponseHead:
         self.headers = Headers(fields)
         self.ends = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
 
-    def body(self, incoming: ReceiveBuffer, largest: int) -> bytearray:
+    def body(self, incoming: ReceiveBuffer, max_size: int) -> bytearray:
         """The bytes that follow (RFC 9112 §6.3).  Nobody asks with HEAD here."""
         if self.status in _STATUSES_WITHOUT_BODY:
             return bytearray()
         coding, length = self.headers.get("transfer-encoding"), self.headers.get("content-length")
         if coding:
             self.ends |= bool(length)  # an intermediary may have believed the length (RFC 9112 §6.1)
-            return _chunks(incoming, largest)
+            return _chunks(incoming, max_size)
         if not length:
             self.ends = True
-            return incoming.rest(largest)
-        if int(length) > largest:
+            return incoming.rest(max_size)
+        if int(length) > max_size:
             raise TooLargeError
         return incoming.take(int(length))
 
@@ -223,7 +223,7 @@ def _read_field_lines(incoming: ReceiveBuffer) -> list[str]:
     raise NotHttpError
 
 
-def _chunks(incoming: ReceiveBuffer, largest: int) -> bytearray:
+def _chunks(incoming: ReceiveBuffer, max_size: int) -> bytearray:
     """A body in pieces, each with its size before it (RFC 9112 §7.1)."""
     body = bytearray()
     while True:
@@ -234,7 +234,7 @@ def _chunks(incoming: ReceiveBuffer, largest: int) -> bytearray:
         if size == 0:
             _fields(incoming)
             return body
-        if len(body) + size > largest:
+        if len(body) + size > max_size:
             raise TooLargeError
         body += incoming.take(size)
         if incoming.take(2) != b"\r\n":

@@ -54,22 +54,22 @@ def find_proxy(host: str, port: int, *, thorough: bool) -> Proxy | None:
     Raises:
         ArgumentValueError: it is named in a way that cannot be used.
     """
-    url, exceptions = read_proxy_variables(os.environ)
+    url, no_proxy = read_proxy_variables(os.environ)
     if url is None and thorough and sys.platform in ("darwin", "win32"):
         from urllib.request import getproxies, proxy_bypass
 
         url = None if proxy_bypass(host) else getproxies().get("https")
-    if not url or matches_no_proxy(host, port, exceptions) or (not thorough and is_localhost(host)):
+    if not url or matches_no_proxy(host, port, no_proxy) or (not thorough and is_localhost(host)):
         return None
     return parse_proxy_url(url, "HTTPS_PROXY")
 
 
 def read_proxy_variables(environment: Mapping[str, str], scheme: str = "https") -> tuple[str | None, str]:
     """Return the proxy URL that an environment sets for a scheme, if any, and its ``NO_PROXY`` list."""
-    named = {name.lower(): text for name, text in environment.items() if text and name.lower().endswith("_proxy")}
+    variables = {name.lower(): text for name, text in environment.items() if text and name.lower().endswith("_proxy")}
     # lower-case names take precedence
-    named |= {name: text for name, text in environment.items() if text and name in named}
-    return named.get(f"{scheme}_proxy") or _get_all_proxy(named), named.get("no_proxy", "")
+    variables |= {name: text for name, text in environment.items() if text and name in variables}
+    return variables.get(f"{scheme}_proxy") or _get_all_proxy(variables), variables.get("no_proxy", "")
 
 
 def parse_proxy_url(url: str, variable: str) -> Proxy:
@@ -93,8 +93,8 @@ def parse_proxy_url(url: str, variable: str) -> Proxy:
         )
     login = None
     if parts.username is not None:
-        whole = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
-        login = f"Basic {b64encode(whole.encode()).decode()}"
+        credentials = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
+        login = f"Basic {b64encode(credentials.encode()).decode()}"
     return Proxy(host, port, login, variable)
 
 
@@ -152,9 +152,9 @@ def _load(context: ssl.SSLContext, path: str) -> None:
                 context.load_verify_locations(f"{folder}{os.sep}{name}")
 
 
-def _get_all_proxy(named: Mapping[str, str]) -> str | None:
+def _get_all_proxy(variables: Mapping[str, str]) -> str | None:
     """``ALL_PROXY``, which is often one for SOCKS and then meant for other programs."""
-    found = named.get("all_proxy")
+    found = variables.get("all_proxy")
     return found if found is not None and found.startswith("http://") else None
 
 
@@ -164,10 +164,10 @@ def is_localhost(host: str) -> bool:
     return host.lower() == "localhost" if address is None else address.is_loopback
 
 
-def matches_no_proxy(host: str, port: int, exceptions: str) -> bool:
+def matches_no_proxy(host: str, port: int, no_proxy: str) -> bool:
     """Whether ``NO_PROXY`` has a server: by its name, that of a domain above it, its address, or a network."""
     host, address = host.lower().rstrip("."), _address(host)
-    for each in exceptions.lower().replace(",", " ").split():
+    for each in no_proxy.lower().replace(",", " ").split():
         if each == "*":
             return True
         if address is not None and "/" in each:

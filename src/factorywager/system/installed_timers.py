@@ -18,8 +18,8 @@ from .processes import Command, RunProcess, find_program
 from .timers import has_scheduler
 
 _NAME: Final = "factorywager-backup-*"
-_LONGEST: Final = 1 << 20  # bytes
-_PATIENCE: Final = 5.0  # seconds for crontab
+_MAX_FILE_SIZE: Final = 1 << 20  # bytes
+_CRONTAB_TIMEOUT: Final = 5.0  # seconds for crontab
 
 
 class InstalledTimer(NamedTuple):
@@ -54,13 +54,13 @@ def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
             if path.suffix == ".service" and not path.with_suffix(".timer").is_file():
                 continue
             try:
-                found.append(read(path, read_regular_file(path.resolve(), _LONGEST)))
+                found.append(read(path, read_regular_file(path.resolve(), _MAX_FILE_SIZE)))
             except Exception:  # noqa: BLE001 - the user may have edited it, and plistlib documents no errors
                 found.append(path)
     if has_scheduler("cron"):
         with suppress(FactoryWagerError):  # this user may not use cron
             listed = yield RunProcess(
-                Command([find_program("crontab", os.environ), "-l"], os.environ), Deadline(_PATIENCE)
+                Command([find_program("crontab", os.environ), "-l"], os.environ), Deadline(_CRONTAB_TIMEOUT)
             )
             for line in os.fsdecode(listed.output).splitlines():
                 with suppress(ValueError):  # not a line of ours
@@ -71,9 +71,9 @@ def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
 def _read_unit(path: Path, raw: bytes) -> InstalledTimer:
     lines = re.findall(r"^(\w+)=(.*?)\r?$", os.fsdecode(raw).replace("%%", "%"), re.MULTILINE)
     assigned = [word for key, text in lines if key == "Environment" for word in shlex.split(text)]
-    words = shlex.split(dict(lines)["ExecStart"].replace("$$", "$"))
+    argv = shlex.split(dict(lines)["ExecStart"].replace("$$", "$"))
     diagnosis = f"`systemctl --user status {path.stem}.timer {path.name}` shows why"
-    return InstalledTimer(dict(lines)["WorkingDirectory"], words, _read_variables(assigned), diagnosis, path)
+    return InstalledTimer(dict(lines)["WorkingDirectory"], argv, _read_variables(assigned), diagnosis, path)
 
 
 def _read_agent(path: Path, raw: bytes) -> InstalledTimer:
@@ -84,31 +84,31 @@ def _read_agent(path: Path, raw: bytes) -> InstalledTimer:
         f"its errors are in {agent.get('StandardErrorPath')}, and macOS may deny it a folder such as Documents or an "
         f"external disk"
     )
-    words, variables = agent["ProgramArguments"], agent.get("EnvironmentVariables", {})
+    argv, variables = agent["ProgramArguments"], agent.get("EnvironmentVariables", {})
     if "StandardErrorPath" not in agent:
         diagnosis = f"`launchctl list {path.stem}` shows its last exit status"
-    return InstalledTimer(agent["WorkingDirectory"], words, variables, diagnosis, path, "StartInterval" in agent)
+    return InstalledTimer(agent["WorkingDirectory"], argv, variables, diagnosis, path, "StartInterval" in agent)
 
 
 def _read_task(path: Path, raw: bytes) -> InstalledTimer:
     from html import unescape
 
     fields = {tag: unescape(text) for tag, text in re.findall(r"<(\w+)>([^<]*)</", decode_file_text(raw))}
-    words = [word.replace('"', "") for word in re.findall(r'(?:"[^"]*"|\S)+', fields["Arguments"])]
+    argv = [word.replace('"', "") for word in re.findall(r'(?:"[^"]*"|\S)+', fields["Arguments"])]
     diagnosis = f"`schtasks /query /v /fo list /tn {path.stem}` shows whether it is registered, and its last result"
-    return InstalledTimer(fields["WorkingDirectory"], words, _read_variables(words), diagnosis, path)
+    return InstalledTimer(fields["WorkingDirectory"], argv, _read_variables(argv), diagnosis, path)
 
 
 def _read_cron_line(line: str) -> InstalledTimer:
     if line.lstrip().startswith("#") or " -m factorywager vault backup " not in line:
         raise ValueError
-    words = shlex.split(line.replace(r"\%", "%"))
-    directory = words[words.index("cd") + 1]
+    argv = shlex.split(line.replace(r"\%", "%"))
+    directory = argv[argv.index("cd") + 1]
     diagnosis = (
         "cron skips it while the computer is off or asleep; to see an error, run the command that `crontab -l` shows"
     )
-    return InstalledTimer(directory, words, _read_variables(words), diagnosis)
+    return InstalledTimer(directory, argv, _read_variables(argv), diagnosis)
 
 
-def _read_variables(words: Sequence[str]) -> dict[str, str]:
-    return dict(word.split("=", 1) for word in words if re.match(r"\w+=", word))
+def _read_variables(argv: Sequence[str]) -> dict[str, str]:
+    return dict(word.split("=", 1) for word in argv if re.match(r"\w+=", word))

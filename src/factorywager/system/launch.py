@@ -88,14 +88,14 @@ def execute(program: Program) -> OSError:
     """Try execve(2) for each ``PATH`` entry. Return only on failure, with the most informative error."""
     if b"/" in program.argv[0]:
         return _execute(program.argv[0], program)
-    found: OSError = FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
-    for place in list_candidate_paths(program):
-        failed = _execute(place, program)
-        if failed.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE, errno.ENODEV, errno.ETIMEDOUT, errno.EACCES):
-            return failed
-        if failed.errno == errno.EACCES or (failed.errno == errno.ENOENT and failed.filename):
-            found = failed
-    return found
+    best_error: OSError = FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
+    for path in list_candidate_paths(program):
+        error = _execute(path, program)
+        if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE, errno.ENODEV, errno.ETIMEDOUT, errno.EACCES):
+            return error
+        if error.errno == errno.EACCES or (error.errno == errno.ENOENT and error.filename):
+            best_error = error
+    return best_error
 
 
 def list_candidate_paths(program: Program) -> list[bytes]:
@@ -141,13 +141,13 @@ def make_start_error(program: Program, error: OSError) -> NotStartedError:
 def _describe_too_large(program: Program) -> tuple[str, int, str]:
     """Return the message, status and hint for E2BIG, for which execve(2) does not say what is too large."""
     sizes = {name: len(name) + len(value) + 2 for name, value in program.environment.items()}
-    over = [name for name, size in sizes.items() if size > MAX_TEXT_LENGTH]
+    oversized = [name for name, size in sizes.items() if size > MAX_TEXT_LENGTH]
     hint = "pass large values as files: set `as` for the variable in factorywager.toml"
-    if over:
-        named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in over[:_MAX_LISTED])
+    if oversized:
+        listed = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in oversized[:_MAX_LISTED])
         return (
             f"the environment is too large: the limit for one variable is {MAX_TEXT_LENGTH:,} bytes, "
-            f"exceeded by {named}",
+            f"exceeded by {listed}",
             126,
             hint,
         )
@@ -158,11 +158,11 @@ def _describe_too_large(program: Program) -> tuple[str, int, str]:
             "pass the data in a file instead",
         )
     largest = sorted(sizes, key=lambda name: -sizes[name])[:_MAX_LISTED]
-    named = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in largest)
-    words = sum(map(len, program.argv))
+    listed = ", ".join(f"{_text(name)} ({sizes[name]:,} bytes)" for name in largest)
+    argv_size = sum(map(len, program.argv))
     return (
-        f"the arguments ({words:,} bytes) and the environment ({sum(sizes.values()):,} bytes) together exceed the "
-        f"system's limit; the largest variables are {named}",
+        f"the arguments ({argv_size:,} bytes) and the environment ({sum(sizes.values()):,} bytes) together exceed the "
+        f"system's limit; the largest variables are {listed}",
         NOT_EXECUTABLE,
         hint,
     )

@@ -103,12 +103,12 @@ def _find_command(name: str, environment: Mapping[str, str]) -> str:
 
 def _advise_interpreter(path: str, environment: Mapping[str, str]) -> str:
     """The hint for a script: Windows reads no ``#!`` line, and CreateProcess no file associations."""
-    ending, places = os.path.splitext(path)[1].lower(), _split_path(environment)
-    program = _INTERPRETERS.get(ending)
-    if ending == ".ps1":
-        program = "pwsh -File" if find_executable("pwsh", environment, places) else "powershell -File"
-    elif ending in (".sh", ".bash"):  # the bash in PATH is usually WSL's, which would not get the variables
-        git = find_executable("git", environment, places)
+    extension, directories = os.path.splitext(path)[1].lower(), _split_path(environment)
+    program = _INTERPRETERS.get(extension)
+    if extension == ".ps1":
+        program = "pwsh -File" if find_executable("pwsh", environment, directories) else "powershell -File"
+    elif extension in (".sh", ".bash"):  # the bash in PATH is usually WSL's, which would not get the variables
+        git = find_executable("git", environment, directories)
         bash = git and find_executable("bash", environment, [rf"{git}\..\..\bin", rf"{git}\..\..\..\bin"])
         if not bash:
             return "install Git for Windows, and put the path of its bash.exe before the script"

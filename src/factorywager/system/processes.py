@@ -56,15 +56,17 @@ def find_program(name: str, environment: Mapping[str, str]) -> str:
     Raises:
         PlatformError: there is no such program, or it is not executable.
     """
-    places = environment.get("PATH", os.defpath).split(os.pathsep)
+    directories = environment.get("PATH", os.defpath).split(os.pathsep)
     if os.name == "nt":
         from .windows_programs import find_executable
 
-        found = find_executable(name, environment, [place for place in places if os.path.isabs(place.strip('"'))])
+        found = find_executable(
+            name, environment, [directory for directory in directories if os.path.isabs(directory.strip('"'))]
+        )
         if found is not None:
             return found
     else:
-        for path in (os.path.join(place, name) for place in places if os.path.isabs(place)):
+        for path in (os.path.join(directory, name) for directory in directories if os.path.isabs(directory)):
             if os.path.isfile(path) and os.access(path, os.X_OK):
                 return path
     raise PlatformError(f"cannot run {name}: not found in PATH", hint=f"install {name}")
@@ -84,8 +86,8 @@ class RunProcess(Request[ProcessResult]):
     """The request for a program that runs to its end.
 
     Args:
-        given: its standard input.
-        longest: the most bytes that it may print.
+        stdin_data: its standard input.
+        max_output: the most bytes that it may print.
 
     Raises:
         PlatformError: it cannot be started, or prints more.
@@ -95,12 +97,12 @@ class RunProcess(Request[ProcessResult]):
     __slots__ = ("_abandoned", "_child", "_command", "_deadline", "_given", "_longest")
 
     def __init__(
-        self, command: Command, deadline: Deadline, *, given: bytes | None = None, longest: int = _MAX_OUTPUT
+        self, command: Command, deadline: Deadline, *, stdin_data: bytes | None = None, max_output: int = _MAX_OUTPUT
     ) -> None:
         self._command = command
         self._deadline = deadline
-        self._given = given
-        self._longest = longest
+        self._given = stdin_data
+        self._longest = max_output
         self._child: ChildProcess | None = None
         self._abandoned = False
 

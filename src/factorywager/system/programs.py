@@ -36,13 +36,13 @@ class ProjectCommandRunner:
             PlatformError: it fails; or see `run`.
             AccessDeniedError, DeadlineError: see `run`.
         """
-        finished = yield from self.run(argv, deadline)
-        if finished.status:
+        result = yield from self.run(argv, deadline)
+        if result.status:
             raise PlatformError(
-                f"{os.path.basename(argv[0])} exited with status {finished.status}",
+                f"{os.path.basename(argv[0])} exited with status {result.status}",
                 hint="run the command yourself to see its error message",
             )
-        return finished.output.removesuffix(b"\n").removesuffix(b"\r")
+        return result.output.removesuffix(b"\n").removesuffix(b"\r")
 
     def run(self, argv: Sequence[str], deadline: Deadline, *, given: bytes | None = None) -> Flow[ProcessResult]:
         """Run it to its end.
@@ -66,5 +66,5 @@ class ProjectCommandRunner:
         if os.path.basename(program) == program:
             program = find_program(program, self._environment)
         command = Command([os.path.join(self._directory, program), *argv[1:]], self._environment, self._directory)
-        finished: ProcessResult = yield RunProcess(command, deadline, given=given)
-        return finished
+        result: ProcessResult = yield RunProcess(command, deadline, stdin_data=given)
+        return result

@@ -17,10 +17,10 @@ _MAX_PATH: Final = 8192  # bytes of a path
 def find_worktree_root(directory: str) -> str | None:
     """The nearest directory, from this one upwards, with a ``.git``; ``None`` if there is none."""
     while not os.path.lexists(os.path.join(directory, ".git")):
-        above = os.path.dirname(directory)
-        if above == directory:
+        parent = os.path.dirname(directory)
+        if parent == directory:
             return None
-        directory = above
+        directory = parent
     return directory
 
 
@@ -41,20 +41,20 @@ def list_search_path(directory: str) -> list[str]:
     return found
 
 
-def resolve_git_file(link: str) -> str | None:
+def resolve_git_file(git_file: str) -> str | None:
     """The repository that a ``.git`` file leads to; ``None`` if there is none.
 
     Raises:
         OSError: the file cannot be read.
     """
-    line = _first_line(link)
+    line = _first_line(git_file)
     if not line.startswith(_TARGET):
         return None
-    own = os.path.join(os.path.dirname(link), line.removeprefix(_TARGET))
+    git_dir = os.path.join(os.path.dirname(git_file), line.removeprefix(_TARGET))
     try:
-        common = os.path.join(own, _first_line(os.path.join(own, "commondir")))
+        common = os.path.join(git_dir, _first_line(os.path.join(git_dir, "commondir")))
     except FileNotFoundError:
-        common = own  # a submodule's, which is not shared
+        common = git_dir  # a submodule's, which is not shared
     is_repository = all(os.path.exists(os.path.join(common, name)) for name in REPOSITORY_ENTRIES)
     return os.path.normpath(common) if is_repository else None
 

@@ -46,10 +46,10 @@ class _DeadlineMixin:
         self.limit()
         return super().recv_into(*arguments)  # type: ignore[misc, no-any-return]
 
-    def send(self, *arguments: Any, **further: Any) -> int:
+    def send(self, *arguments: Any, **kwargs: Any) -> int:
         """`SSLSocket.sendall` calls it for each piece, and gevent's sockets with a ``timeout``."""
         self.limit()
-        return super().send(*arguments, **further)  # type: ignore[misc, no-any-return]
+        return super().send(*arguments, **kwargs)  # type: ignore[misc, no-any-return]
 
     def sendall(self, *arguments: Any) -> None:
         self.limit()
@@ -63,10 +63,10 @@ class Socket(_DeadlineMixin, socket.socket):
 class TLSSocket(_DeadlineMixin, ssl.SSLSocket):
     """The class for `ssl.SSLContext.sslsocket_class`."""
 
-    def __init__(self, *arguments: Any, server_hostname: str | bytes | None = None, **further: Any) -> None:
+    def __init__(self, *arguments: Any, server_hostname: str | bytes | None = None, **kwargs: Any) -> None:
         """Only gevent calls it, whose sockets take no bytes as a name (`encode_hostname`)."""
         name = server_hostname.decode() if isinstance(server_hostname, bytes) else server_hostname
-        super().__init__(*arguments, server_hostname=name, **further)
+        super().__init__(*arguments, server_hostname=name, **kwargs)
 
 
 def dial(host: str, port: int, deadline: Deadline) -> Socket:
@@ -188,10 +188,10 @@ class SocketStream:
             raise UnavailableError.for_now(f"{self.place} closed the connection")
         return data
 
-    def line(self, longest: int) -> bytes:
+    def line(self, max_length: int) -> bytes:
         """Bytes up to a line's end, without that."""
         try:
-            data = self._reader.readline(longest)
+            data = self._reader.readline(max_length)
         except OSError as error:
             raise self._translate_error(error) from None
         if not data.endswith(b"\r\n"):

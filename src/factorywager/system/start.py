@@ -76,16 +76,16 @@ def run_at_terminal(command: Command) -> int:
     return _run_in_foreground(command, None).returncode
 
 
-def capture_at_terminal(command: Command, given: bytes) -> subprocess.CompletedProcess[bytes]:
+def capture_at_terminal(command: Command, stdin_data: bytes) -> subprocess.CompletedProcess[bytes]:
     """Run a program to its end with pipes for its standard streams; it can still open the terminal to prompt.
 
     Raises:
         PlatformError: it cannot be started.
     """
-    return _run_in_foreground(command, given)
+    return _run_in_foreground(command, stdin_data)
 
 
-def _run_in_foreground(command: Command, given: bytes | None) -> subprocess.CompletedProcess[bytes]:
+def _run_in_foreground(command: Command, stdin_data: bytes | None) -> subprocess.CompletedProcess[bytes]:
     environment = command.environment
     if sys.platform == "win32":
         from .windows_environment import restore_case
@@ -96,8 +96,8 @@ def _run_in_foreground(command: Command, given: bytes | None) -> subprocess.Comp
             command.argv,
             env=environment,
             cwd=command.directory,
-            input=given,
-            capture_output=given is not None,
+            input=stdin_data,
+            capture_output=stdin_data is not None,
             check=False,
         )
     except OSError as error:

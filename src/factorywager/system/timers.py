@@ -88,7 +88,7 @@ class ScheduledCommand(NamedTuple):
             AccessDeniedError, StorageFullError, PlatformError: they cannot be written.
         """
         self._require_writable("systemd")
-        place = _require_home(config_directory()).parent / "systemd/user"
+        unit_directory = _require_home(config_directory()).parent / "systemd/user"
         purpose = _escape_specifiers(self.purpose.replace("\\", "/"))  # a backslash at the end would continue the line
         units = {
             f"{self.name}.service": _SERVICE.format(
@@ -101,7 +101,7 @@ class ScheduledCommand(NamedTuple):
             f"{self.name}.timer": _TIMER.format(purpose=purpose, every=self.every),
         }
         for name, text in units.items():
-            path = _write_file(place / name, os.fsencode(text), dry_run=dry_run)
+            path = _write_file(unit_directory / name, os.fsencode(text), dry_run=dry_run)
         return path
 
     @property
@@ -131,8 +131,8 @@ class ScheduledCommand(NamedTuple):
             # the session bus is there, and cron does not pass on where
             runtime = {name: text for name, text in os.environ.items() if name == "XDG_RUNTIME_DIR"}
             environment = {**runtime, **self.environment}
-            given = "".join(f"{name}={shlex.quote(text)} " for name, text in environment.items())
-            line = f"cd {shlex.quote(self.directory)} && {given}{shlex.join(self._command)}"
+            assignments = "".join(f"{name}={shlex.quote(text)} " for name, text in environment.items())
+            line = f"cd {shlex.quote(self.directory)} && {assignments}{shlex.join(self._command)}"
             # Crons disagree on a backslash before another one or before %.  Each is within quotes, so put '' behind it.
             line = line.replace("\\", "\\''")
             return f"{_CRON[self.every]} {line}".replace("%", r"\%")  # crontab(5): a bare one ends the line

@@ -25,13 +25,13 @@ def is_installed(name: str) -> bool:
 
 
 def run_user_program(
-    argv: Sequence[str], timeout: float | None, *, at_terminal: bool, given: bytes = b""
+    argv: Sequence[str], timeout: float | None, *, at_terminal: bool, stdin_data: bytes = b""
 ) -> Flow[ProcessResult]:
     """Run a program from ``PATH`` in the current directory, with the user's environment.
 
     Args:
         at_terminal: whether it shares the user's terminal.  It can then ask for a passphrase, and has no deadline.
-        given: its standard input.
+        stdin_data: its standard input.
 
     Raises:
         PlatformError: it cannot be started.
@@ -40,7 +40,9 @@ def run_user_program(
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
     command = Command([find_program(argv[0], environment), *argv[1:]], environment)
     if not at_terminal:
-        finished: ProcessResult = yield RunProcess(command, Deadline(timeout), given=given, longest=_MAX_OUTPUT)
-        return finished
-    done = yield Work(lambda: capture_at_terminal(command, given), Deadline(None))
-    return ProcessResult(done.returncode, done.stdout, "", done.stderr.decode(errors="replace"))
+        result: ProcessResult = yield RunProcess(
+            command, Deadline(timeout), stdin_data=stdin_data, max_output=_MAX_OUTPUT
+        )
+        return result
+    completed = yield Work(lambda: capture_at_terminal(command, stdin_data), Deadline(None))
+    return ProcessResult(completed.returncode, completed.stdout, "", completed.stderr.decode(errors="replace"))

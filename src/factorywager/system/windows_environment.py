@@ -37,12 +37,12 @@ def keep_case(names: Iterable[str]) -> None:
 def _list_own_names() -> list[str]:
     kernel = ctypes.WinDLL("kernel32")
     kernel.GetEnvironmentStringsW.restype = ctypes.c_void_p
-    block = at = kernel.GetEnvironmentStringsW()
+    block = address = kernel.GetEnvironmentStringsW()
     names = []
     try:
-        while block and (entry := ctypes.wstring_at(at)):
+        while block and (entry := ctypes.wstring_at(address)):
             names.append(entry.partition("=")[0])
-            at += len(entry.encode("utf-16-le", "surrogatepass")) + 2
+            address += len(entry.encode("utf-16-le", "surrogatepass")) + 2
     finally:
         kernel.FreeEnvironmentStringsW(ctypes.c_void_p(block))
     return names

@@ -52,10 +52,10 @@ class Job:
 
     def wait_until_empty(self, seconds: float) -> None:
         """Wait for the processes to be gone, with their ports and open files: `terminate` returns before that."""
-        counts, give_up = _Accounting(), time.monotonic() + seconds
+        counts, deadline = _Accounting(), time.monotonic() + seconds
         query = self._kernel.QueryInformationJobObject
         while query(self._job, _ACCOUNTING, ctypes.byref(counts), ctypes.sizeof(counts), None):
-            if not counts.ActiveProcesses or time.monotonic() > give_up:
+            if not counts.ActiveProcesses or time.monotonic() > deadline:
                 return
             time.sleep(_POLL)
 

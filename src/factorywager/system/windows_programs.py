@@ -21,15 +21,15 @@ _MAX_CMD_LINE: Final = 8_191  # characters (Microsoft's knowledge base, 830473)
 _EXTENSIONS: Final = ".COM;.EXE;.BAT;.CMD"  # PATHEXT without the scripts that only a shell starts
 
 
-def find_executable(name: str, environment: Mapping[str, str], places: Iterable[str]) -> str | None:
+def find_executable(name: str, environment: Mapping[str, str], directories: Iterable[str]) -> str | None:
     """The file of a command in the first of these directories that has one; a name may have its ending or lack it."""
-    endings = ["", *environment.get("PATHEXT", _EXTENSIONS).split(";")]
+    extensions = ["", *environment.get("PATHEXT", _EXTENSIONS).split(";")]
     if not os.path.splitext(name)[1]:  # npm also leaves a script for Unix shells, without an ending
-        endings = [*endings[1:], ""]
-    for place in places:
-        for ending in endings:
-            path = os.path.join(place.strip('"'), name + ending)
-            if place and os.path.isfile(path):
+        extensions = [*extensions[1:], ""]
+    for directory in directories:
+        for extension in extensions:
+            path = os.path.join(directory.strip('"'), name + extension)
+            if directory and os.path.isfile(path):
                 return path
     return None
 
@@ -50,25 +50,25 @@ def build_command_line(path: str, argv: Sequence[str]) -> str:
         PlatformError: no text does, or it is too long.  The error names an argument's place, and never its value.
     """
     name, is_batch = os.path.basename(path), _is_batch(path)
-    for place, word in enumerate(argv):
+    for index, word in enumerate(argv):
         if "\0" in word:
-            raise _make_argument_error(name, place, "contains a null character")
-        if is_batch and place and re.search("[\r\n]", word):
-            raise _make_argument_error(name, place, "contains a newline, which cmd.exe cannot pass to a batch file")
+            raise _make_argument_error(name, index, "contains a null character")
+        if is_batch and index and re.search("[\r\n]", word):
+            raise _make_argument_error(name, index, "contains a newline, which cmd.exe cannot pass to a batch file")
     if is_batch:
         words = "".join(f" {_quote_for_cmd(word)}" for word in argv[1:])
         line = f'cmd.exe /e:ON /v:OFF /d /c "{_wrap_in_quotes(path)}{words}"'
     else:
         line = " ".join(map(_quote_for_c_runtime, argv))
-    longest = _MAX_CMD_LINE if is_batch else MAX_TEXT_LENGTH - 1
-    if len(line) > longest:
-        raise PlatformError(f"cannot run {name}: the command line is longer than {longest:,} characters")
+    max_length = _MAX_CMD_LINE if is_batch else MAX_TEXT_LENGTH - 1
+    if len(line) > max_length:
+        raise PlatformError(f"cannot run {name}: the command line is longer than {max_length:,} characters")
     return line
 
 
-def _make_argument_error(name: str, place: int, why: str) -> PlatformError:
-    which = f"argument {place}" if place else "the command name"
-    return PlatformError(f"cannot run {name}: {which} {why}")
+def _make_argument_error(name: str, index: int, reason: str) -> PlatformError:
+    which = f"argument {index}" if index else "the command name"
+    return PlatformError(f"cannot run {name}: {which} {reason}")
 
 
 def _quote_for_c_runtime(word: str) -> str:

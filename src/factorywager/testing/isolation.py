@@ -79,20 +79,20 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
     .. versionadded:: 1.4
     """
     with ExitStack() as stack:
-        made = IsolatedSecrets(Path(home or f"{stack.enter_context(TemporaryDirectory())}/vault"))
+        isolated_store = IsolatedSecrets(Path(home or f"{stack.enter_context(TemporaryDirectory())}/vault"))
         stack.enter_context(patch.dict(os.environ))  # which restores it
         for name in [name for name in os.environ if name.startswith(_PREFIX)]:
             del os.environ[name]
-        os.environ.update(_environment(made.home))
-        _guard(made._reject, stack)
-        before = set_isolated_store(made.store)
+        os.environ.update(_environment(isolated_store.home))
+        _guard(isolated_store._reject, stack)
+        before = set_isolated_store(isolated_store.store)
         try:
-            yield made
+            yield isolated_store
         finally:
             set_isolated_store(before)
-            made.store.clear()
-    if made.attempts:
-        tried = ", ".join(dict.fromkeys(made.attempts))
+            isolated_store.store.clear()
+    if isolated_store.attempts:
+        tried = ", ".join(dict.fromkeys(isolated_store.attempts))
         raise AssertionError(f"this test tried to access {tried}, which isolated_secrets blocked")
 
 
@@ -106,18 +106,18 @@ def _environment(home: Path) -> dict[str, str]:
     }
 
 
-def _guard(refuse: Callable[[str], NoReturn], stack: ExitStack) -> None:
+def _guard(reject: Callable[[str], NoReturn], stack: ExitStack) -> None:
     """Close every way from this process to an OS store."""
     from ..stores.credential_manager import advapi
     from ..stores.keychain.frameworks import Frameworks
     from ..system.bus.requests import BusCall, ConnectBus
 
     async def refuse_awaited(*_: Any) -> NoReturn:
-        refuse("the session bus")
+        reject("the session bus")
 
     for request in (ConnectBus, BusCall):
-        stack.enter_context(patch.object(request, "perform", lambda *_: refuse("the session bus")))
+        stack.enter_context(patch.object(request, "perform", lambda *_: reject("the session bus")))
         stack.enter_context(patch.object(request, "perform_async", refuse_awaited))
-    stack.enter_context(patch.object(Frameworks, "__init__", lambda *_: refuse("the Keychain")))
-    stack.enter_context(patch.object(Frameworks, "check_process", lambda *_: refuse("the Keychain")))
-    stack.enter_context(patch.object(advapi, "_advapi", lambda: refuse("Windows Credential Manager")))
+    stack.enter_context(patch.object(Frameworks, "__init__", lambda *_: reject("the Keychain")))
+    stack.enter_context(patch.object(Frameworks, "check_process", lambda *_: reject("the Keychain")))
+    stack.enter_context(patch.object(advapi, "_advapi", lambda: reject("Windows Credential Manager")))

@@ -49,7 +49,7 @@ def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Isola
     from .isolation import isolated
 
     try:
-        with isolated(tmp_path_factory.mktemp("secrets") / "vault") as made:
-            yield made
+        with isolated(tmp_path_factory.mktemp("secrets") / "vault") as isolated_store:
+            yield isolated_store
     except AssertionError as error:
         pytest.fail(str(error), pytrace=False)

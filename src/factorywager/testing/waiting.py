@@ -9,10 +9,12 @@ from typing import Final, TypeVar
 
 T = TypeVar("T")
 
-PATIENCE: Final = 60.0  # seconds; only ever used up when a test fails, and a loaded machine stops for 20 now and then
+WAIT_TIMEOUT: Final = (
+    60.0  # seconds; only ever used up when a test fails, and a loaded machine stops for 20 now and then
+)
 
 
-def eventually(condition: Callable[[], T], what: str, *, within: float = PATIENCE) -> T:
+def eventually(condition: Callable[[], T], what: str, *, within: float = WAIT_TIMEOUT) -> T:
     """Poll ``condition`` and return its first true value. Fails the test after ``within``."""
     give_up = time.monotonic() + within
     pace = threading.Event()  # never set: a bounded pause between two looks, not a wait for something

@@ -20,7 +20,7 @@ from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.web_server import Authority
 
 # As MariaDB 11.8.9 and MySQL 9.7.4 have made them.
@@ -126,7 +126,7 @@ def _packet(number: int, body: bytes) -> bytes:
 
 def log_in(server: MySQL, password: str = "made-up", mode: TlsMode = TlsMode.PREFER) -> None:
     try:
-        with MariaDbSession("127.0.0.1", server.port, Login("app", password), TlsPolicy(mode), Deadline(PATIENCE)):
+        with MariaDbSession("127.0.0.1", server.port, Login("app", password), TlsPolicy(mode), Deadline(WAIT_TIMEOUT)):
             pass
     finally:
         server.stop()

@@ -29,7 +29,7 @@ from factorywager.project.sources.lease_record import AuthLookup
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.aws import REGION, Moto
-from harness.process import PATIENCE, Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.lender import STAYS
 from harness.servers.web_server import Authority, WebServer
 
@@ -63,7 +63,7 @@ def answering(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., WebServ
 
 
 def obtained(auth: AuthLookup | None = None, **means: Any) -> tuple[dict[str, str], float | None]:
-    lender, terms = AwsLeaseIssuer(means, os.environ, auth), Terms(Deadline(PATIENCE), False)
+    lender, terms = AwsLeaseIssuer(means, os.environ, auth), Terms(Deadline(WAIT_TIMEOUT), False)
     try:
         granted = run(lender.obtain(run(lender.begin(terms)), terms))
         return {name: value.reveal() for name, value in granted.values.items()}, granted.seconds

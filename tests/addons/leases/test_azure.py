@@ -19,7 +19,7 @@ from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.azure import CLIENT, PASSWORD, TENANT, TOKEN, Entra, refused_login
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 
 from .running import first_request, outlives_its_lease, running
 
@@ -148,7 +148,7 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
 
 
 def test_nobody_but_azure_is_asked() -> None:
-    terms = Terms(Deadline(PATIENCE), False)
+    terms = Terms(Deadline(WAIT_TIMEOUT), False)
     asked = first_request(AzureLeaseIssuer({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
     assert asked == "<POST request to login.microsoftonline.com>"
     elsewhere = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": "http://login.example.test"}

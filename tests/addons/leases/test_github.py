@@ -20,7 +20,7 @@ from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine
 from harness.mocks.github import APP, CLIENT, GitHubApps, key_of, pem
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.lender import STAYS
 from harness.servers.proxy import Proxy
 from harness.servers.web_server import Authority
@@ -81,11 +81,11 @@ class User:
         return None if self._number is None else Secret(pem(key_of(self._number)))
 
     def obtain(self) -> LeaseGrant:
-        terms = Terms(Deadline(PATIENCE), False)
+        terms = Terms(Deadline(WAIT_TIMEOUT), False)
         return run(self.lender.obtain(run(self.lender.begin(terms)), terms))
 
     def revoke(self, key: Secret) -> None:
-        run(self.lender.revoke(key, Terms(Deadline(PATIENCE), False)))
+        run(self.lender.revoke(key, Terms(Deadline(WAIT_TIMEOUT), False)))
 
 
 def test_a_token_ends_with_its_run(shop: CommandLine, apps: GitHubApps) -> None:
@@ -263,7 +263,7 @@ def test_a_token_that_has_ended_is_no_failure(apps: GitHubApps, monkeypatch: pyt
 
 def test_a_run_that_was_killed_before_its_record_may_have_left_a_token(apps: GitHubApps) -> None:
     user = User(apps)
-    key = run(user.lender.begin(Terms(Deadline(PATIENCE), False)))
+    key = run(user.lender.begin(Terms(Deadline(WAIT_TIMEOUT), False)))
     with pytest.raises(UnrevokedError, match="may stay valid for 60 min"):
         user.revoke(key)
     user.revoke(Secret(str(int(time.time()) - 1)))

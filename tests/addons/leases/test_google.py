@@ -16,7 +16,7 @@ from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.google import TOKEN, ServiceAccounts, refusal
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 
 from .running import first_request, outlives_its_lease, running
 
@@ -144,7 +144,7 @@ def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, ser
 
 def test_nobody_but_google_is_asked() -> None:
     """The login is a token here, so that google-auth has nothing to do."""
-    terms, login = Terms(Deadline(PATIENCE), False), {VARIABLE: TOKEN}
+    terms, login = Terms(Deadline(WAIT_TIMEOUT), False), {VARIABLE: TOKEN}
     lender = GoogleLeaseIssuer({"account": ACCOUNT}, login)
     asked = first_request(lender.obtain(Secret("0"), terms))
     assert asked == "<POST request to iamcredentials.googleapis.com>"

@@ -19,7 +19,7 @@ from factorywager.flow.blocking import run
 from factorywager.stores.store import Terms
 from harness.brokered import API, Services, Shop
 from harness.command_line import CommandLine
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.kube_apiserver import MARKS, Namespace, api_server, cluster
 from harness.servers.kube_gateway import Gateway, gateway, refusal
 from harness.servers.lender import STAYS
@@ -58,7 +58,7 @@ def shop(cluster: Namespace, command: CommandLine) -> CommandLine:
 
 
 def _terms() -> Terms:
-    return Terms(Deadline(PATIENCE), False)
+    return Terms(Deadline(WAIT_TIMEOUT), False)
 
 
 def _wait_until_revoked(cluster: Namespace, token: str) -> None:

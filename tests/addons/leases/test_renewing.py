@@ -25,7 +25,7 @@ from factorywager.stores.store import Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.forks import die_at_line, fork, status_of
 from harness.plugin.repeats import often
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.lender import Lending
 
 _LINES = 150  # of the package that run until a lease is revoked, about
@@ -49,7 +49,7 @@ class Shop:
         return time.monotonic() + self.ahead
 
     def obtain(self) -> tuple[str, str]:
-        values = run(self.leases.obtain(self.lease, Deadline(PATIENCE)))
+        values = run(self.leases.obtain(self.lease, Deadline(WAIT_TIMEOUT)))
         return values["username"].reveal(), values["password"].reveal()
 
     def renewed(self) -> bool:
@@ -168,5 +168,5 @@ def test_a_batch_token_cannot_begin_a_lease(lending: Lending) -> None:
     environment = {"BAO_ADDR": lending.server.address, "BAO_TOKEN": made["auth"]["client_token"]}
     lender = OpenBaoLeaseIssuer(build_openbao_config("database/creds/shop", environment), environment)
     with pytest.raises(AccessDeniedError, match="batch token") as caught:
-        run(lender.begin(Terms(Deadline(PATIENCE), False)))
+        run(lender.begin(Terms(Deadline(WAIT_TIMEOUT), False)))
     assert "token_type=service" in caught.value.hint

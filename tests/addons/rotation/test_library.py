@@ -17,7 +17,7 @@ from factorywager.model import Secret
 from factorywager.model.home import records_home
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.files.lock import FileLock
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 
 
 def test_in_a_program() -> None:
@@ -52,12 +52,12 @@ def test_a_canceled_rotation_keeps_others_out_until_its_call_has_ended(
     begun, answered = threading.Event(), threading.Event()
 
     def install(driver: Generated, new: Secret, old: Secret | None) -> Flow[None]:
-        yield Work(lambda: begun.set() or answered.wait(PATIENCE), Deadline(PATIENCE))
+        yield Work(lambda: begun.set() or answered.wait(WAIT_TIMEOUT), Deadline(WAIT_TIMEOUT))
 
     async def work() -> None:
         secrets = AsyncSecrets(VaultStore(os.environ["FACTORYWAGER_HOME"]), service=SERVICE)
         rotating = asyncio.ensure_future(Rotation(secrets).rotate("key", "generated"))
-        assert await asyncio.to_thread(begun.wait, PATIENCE)
+        assert await asyncio.to_thread(begun.wait, WAIT_TIMEOUT)
         rotating.cancel()
         with pytest.raises(asyncio.CancelledError):
             await rotating

@@ -24,7 +24,7 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.records.journal import Stage
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.postgres import ADMIN, Postgres
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("postgres")]
@@ -50,7 +50,7 @@ def server(shared: Postgres) -> Iterator[Postgres]:
 def accepts(server: Postgres, login: Login, port: int | None = None) -> bool:
     try:
         with PostgreSQLSession(
-            "127.0.0.1", port or server.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE)
+            "127.0.0.1", port or server.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(WAIT_TIMEOUT)
         ):
             return True
     except AuthenticationError:

@@ -30,7 +30,7 @@ from factorywager.records.journal import Stage
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
 from harness.parts import require
-from harness.process import PATIENCE, Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.ports import free_ports
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("rabbitmq")]
@@ -85,7 +85,7 @@ class Server:
         """What the management interface answers to the administrator."""
         secret = b64encode(":".join(ADMIN).encode()).decode()
         headers = {"Authorization": f"Basic {secret}", "Content-Type": "application/json"}
-        connection = HTTPConnection("127.0.0.1", self.management, timeout=PATIENCE)
+        connection = HTTPConnection("127.0.0.1", self.management, timeout=WAIT_TIMEOUT)
         connection.request(method, f"/api/{path}", json.dumps(body), headers)
         reply = connection.getresponse()
         text = reply.read()
@@ -106,7 +106,7 @@ class Server:
         return f"amqp://{login.user}:{login.password}@127.0.0.1:{self.port}/"
 
     def session(self, login: Login) -> AmqpSession:
-        return AmqpSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+        return AmqpSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT))
 
 
 class User:
@@ -195,7 +195,7 @@ def test_connections_end_after_a_leak(server: Server, user: User) -> None:
     ref = store("login", user.renew())
     name = parse_login(stored(ref)).user
     with Connection(
-        "127.0.0.1", server.port, parse_login(stored(ref)), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+        "127.0.0.1", server.port, parse_login(stored(ref)), TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT)
     ) as connection:
         connection.open()
         eventually(lambda: f"'{name}'" in str(server.api("GET", "connections")), "the server lists it", within=60)
@@ -215,7 +215,7 @@ def test_the_old_user_of_two_stays_as_long_as_it_is_connected(server: Server) ->
     first = user.renew()
     ref, mine = store("login", first), rotations()
     with Connection(
-        "127.0.0.1", server.port, parse_login(first), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE)
+        "127.0.0.1", server.port, parse_login(first), TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT)
     ) as connection:
         connection.open()
         eventually(lambda: "'app_a'" in str(server.api("GET", "connections")), "the server lists it", within=60)

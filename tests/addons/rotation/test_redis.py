@@ -24,7 +24,7 @@ from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
 from harness.conda import install_programs
 from harness.parts import require
-from harness.process import PATIENCE, Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.ports import free_ports
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("redis")]
@@ -56,7 +56,7 @@ class Server:
         return f"redis://{login.user}:{login.password}@127.0.0.1:{self.port}/0"
 
     def session(self, login: Login = ADMIN) -> RedisSession:
-        return RedisSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+        return RedisSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT))
 
     def renew(self) -> str:
         login = Login("app", os.urandom(8).hex())
@@ -279,7 +279,9 @@ def test_a_server_that_is_one_of_several(other: Callable[..., str]) -> None:
 
     def session(url: str) -> RedisSession:
         port = int(url.rpartition(":")[2].partition("/")[0])
-        return RedisSession("127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(PATIENCE))
+        return RedisSession(
+            "127.0.0.1", port, Login("default", FIRST), TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT)
+        )
 
     def is_followed() -> bool:
         with session(first) as connection:

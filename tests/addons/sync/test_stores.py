@@ -98,7 +98,7 @@ def _team(home: Path) -> Place:
     keys = VaultStore(home / "keys")
 
     def open_() -> TeamStore:
-        return TeamStore(str(home), keeper=lambda: FixedChoice(keys))
+        return TeamStore(str(home), key_store=lambda: FixedChoice(keys))
 
     blocking.run(open_().admin.init("alice", Terms(Deadline(60), False)))
     return Place(None, {}, open_)

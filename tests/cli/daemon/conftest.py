@@ -16,7 +16,7 @@ import factorywager
 from harness.command_line import Done
 from harness.default_store import dismiss_fallback_notice
 from harness.parts import require
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
 
 __all__ = ["NAMES", "Ready"]
@@ -68,7 +68,7 @@ class Ready:
             capture_output=True,
             cwd=self.directory,
             env={**self.env, **(env or {})},
-            timeout=PATIENCE,
+            timeout=WAIT_TIMEOUT,
             check=False,
         )
         return Done(done.returncode, done.stdout, done.stderr.decode())

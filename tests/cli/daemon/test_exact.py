@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.terminal import Terminal
@@ -102,7 +102,7 @@ def test_a_full_pipe_that_does_not_block(ready: Ready, env: dict[str, str]) -> N
     with open(reading, "rb") as pipe:
         eventually(lambda: _count_unread(reading) == size, "a full pipe")
         assert pipe.read() == _LARGE + b"\n"
-    assert client.wait(PATIENCE) == 0
+    assert client.wait(WAIT_TIMEOUT) == 0
     assert ready.plain_calls == calls + len(env)
 
 

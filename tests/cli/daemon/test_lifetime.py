@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from harness.parts import require
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 
 from .conftest import Ready
 
@@ -103,7 +103,7 @@ def _serve(ready: Ready, idle: float) -> subprocess.Popen[bytes]:
 def test_only_answers_keep_a_daemon_running(fresh: Ready) -> None:
     server = _serve(fresh, idle=3)
     eventually(lambda: not fresh.servers, "the end of the server")  # each look is a connection
-    assert server.wait(PATIENCE) == 0
+    assert server.wait(WAIT_TIMEOUT) == 0
 
 
 def test_an_old_daemon_leaves_the_new_socket_alone(fresh: Ready) -> None:
@@ -114,7 +114,7 @@ def test_an_old_daemon_leaves_the_new_socket_alone(fresh: Ready) -> None:
         old.send_signal(signal.SIGSTOP)  # so that it ends after the new one has started
         new = _serve(fresh, idle=600)
         old.send_signal(signal.SIGCONT)
-        assert old.wait(PATIENCE) == 0
+        assert old.wait(WAIT_TIMEOUT) == 0
         assert fresh.servers == [new.pid]
         new.kill()
         new.wait()

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from jeepney import DBusAddress, HeaderFields, new_method_call
 
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.servers.raw_service import RawService, bun_attributes
@@ -55,7 +55,7 @@ def record_calls(bus: Bus) -> Iterator[list[str]]:
         yield calls
         other.send_and_get_reply(new_method_call(address, "EndOfRecording"))
         while "EndOfRecording" not in calls:
-            calls.append(monitor.receive(timeout=PATIENCE).header.fields.get(HeaderFields.member))
+            calls.append(monitor.receive(timeout=WAIT_TIMEOUT).header.fields.get(HeaderFields.member))
 
 
 def find_item(raw: RawService, name: str) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 
 from jeepney import DBusAddress
 
-from ..process import PATIENCE, Process, eventually
+from ..process import WAIT_TIMEOUT, Process, eventually
 from ..servers.bus import Bus, CallError, call
 from ..servers.gnome_keyring import GnomeKeyring
 
@@ -32,7 +32,7 @@ class Prompter:
         """The dialogs shown so far, oldest first."""
         return [json.loads(line) for line in self._process.lines if line.startswith("{")]
 
-    def wait_for_prompt(self, count: int = 1, *, within: float = PATIENCE) -> None:
+    def wait_for_prompt(self, count: int = 1, *, within: float = WAIT_TIMEOUT) -> None:
         eventually(lambda: len(self.prompts) >= count, f"{count} prompts were shown", within=within)
 
     def prompts_after(self, keyring: GnomeKeyring) -> list[dict[str, Any]]:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ..parts import require
-from ..process import PATIENCE, eventually
+from ..process import WAIT_TIMEOUT, eventually
 
 SOURCES = Path(__file__).parents[2] / "stores/keychain/double"
 
@@ -123,7 +123,7 @@ class KeychainDouble:
         """Data that still held bytes other than zero when it was released for good."""
         return self.foundation.double_unwiped()
 
-    def check_balance(self, *, within: float = PATIENCE) -> None:
+    def check_balance(self, *, within: float = WAIT_TIMEOUT) -> None:
         """Everything that was created is released, and no data was given back with a secret in it."""
         eventually(lambda: self.live == 0, f"every object is released ({self.live} are not)", within=within)
         assert self.unwiped == self._unwiped, "data was released with bytes in it"

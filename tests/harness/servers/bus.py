@@ -15,7 +15,7 @@ from jeepney import DBusAddress, HeaderFields, MatchRule, MessageType, message_b
 from jeepney.io.blocking import DBusConnection, open_dbus_connection
 
 from ..parts import require
-from ..process import PATIENCE, Process
+from ..process import WAIT_TIMEOUT, Process
 
 # No service directory: otherwise the daemon installed on this machine would activate itself behind the test's own.
 _CONFIG = """<!DOCTYPE busconfig PUBLIC "-//freedesktop//DTD D-Bus Bus Configuration 1.0//EN"
@@ -91,7 +91,7 @@ class Bus:
         except CallError:
             return None
 
-    def wait_for_owner(self, name: str, *, owned: bool = True, within: float = PATIENCE) -> None:
+    def wait_for_owner(self, name: str, *, owned: bool = True, within: float = WAIT_TIMEOUT) -> None:
         """Until the name is owned, or is not: told by NameOwnerChanged, subscribed to before looking."""
         rule = MatchRule(type="signal", interface=_BUS.interface, member="NameOwnerChanged")
         rule.add_arg_condition(0, name)
@@ -129,7 +129,7 @@ def call(
     signature: str | None = None,
     body: tuple[Any, ...] = (),
     *,
-    within: float = PATIENCE,
+    within: float = WAIT_TIMEOUT,
 ) -> tuple[Any, ...]:
     """The reply's body; an error reply is a `CallError`."""
     reply = connection.send_and_get_reply(new_method_call(address, member, signature, body), timeout=within)

@@ -23,7 +23,7 @@ from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
-from harness.process import PATIENCE, Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.ports import free_ports
 
 ADMIN: Final = Login("root", "made-up-admin-password")
@@ -107,7 +107,7 @@ class Database:
 
     def session(self, login: Login = ADMIN) -> MariaDbSession:
         policy = TlsPolicy(TlsMode.VERIFY_CA, self.ca) if self.is_mysql else TlsPolicy(TlsMode.PREFER)
-        return MariaDbSession("127.0.0.1", self.port, login, policy, Deadline(PATIENCE))
+        return MariaDbSession("127.0.0.1", self.port, login, policy, Deadline(WAIT_TIMEOUT))
 
     def accept(self, *passwords: str) -> None:
         """Have it accept these passwords of the user, in the server's own words."""

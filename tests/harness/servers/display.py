@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ..parts import require
-from ..process import PATIENCE, Process, eventually
+from ..process import WAIT_TIMEOUT, Process, eventually
 
 _NOBODY = 65_534
 
@@ -79,7 +79,7 @@ class Sway:
         return next((path.name for path in self._directory.glob("wayland-?") if path.is_socket()), None)
 
 
-def _output(argv: Sequence[str], variables: dict[str, str], patience: float = PATIENCE) -> bytes:
+def _output(argv: Sequence[str], variables: dict[str, str], patience: float = WAIT_TIMEOUT) -> bytes:
     """What a program prints; nothing if it fails, as it does where the clipboard is empty."""
     done = subprocess.run(argv, env={**os.environ, **variables}, capture_output=True, timeout=patience, check=False)
     return done.stdout if done.returncode == 0 else b""
@@ -88,4 +88,4 @@ def _output(argv: Sequence[str], variables: dict[str, str], patience: float = PA
 def _give(argv: Sequence[str], text: str, variables: dict[str, str]) -> None:
     null = subprocess.DEVNULL  # a process stays behind, which would hold a pipe open
     env = {**os.environ, **variables}
-    subprocess.run(argv, input=text.encode(), env=env, stdout=null, stderr=null, timeout=PATIENCE, check=True)
+    subprocess.run(argv, input=text.encode(), env=env, stdout=null, stderr=null, timeout=WAIT_TIMEOUT, check=True)

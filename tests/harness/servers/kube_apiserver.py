@@ -17,7 +17,7 @@ import pytest
 
 from ..conda import install_programs
 from ..platforms.windows_python import run
-from ..process import PATIENCE, Process, eventually
+from ..process import WAIT_TIMEOUT, Process, eventually
 from .ports import free_ports
 from .web_server import Authority
 
@@ -129,7 +129,7 @@ class ApiServer:
         """The status, content type and body of the answer."""
         context = ssl.create_default_context(cafile=self._authority.file)
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-        connection = HTTPSConnection("127.0.0.1", self.port, context=context, timeout=PATIENCE)
+        connection = HTTPSConnection("127.0.0.1", self.port, context=context, timeout=WAIT_TIMEOUT)
         try:
             connection.request(method, path, body, dict(headers))
             answer = connection.getresponse()

@@ -18,7 +18,7 @@ from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.conda import install_programs
 from harness.parts import require
-from harness.process import PATIENCE, Process, eventually
+from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.ports import free_ports
 from harness.servers.web_server import Authority
 
@@ -122,7 +122,7 @@ class Postgres:
 
     def session(self, login: Login = ADMIN) -> PostgreSQLSession:
         return PostgreSQLSession(
-            "127.0.0.1", self.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(PATIENCE)
+            "127.0.0.1", self.port, login, "postgres", TlsPolicy(TlsMode.PREFER), Deadline(WAIT_TIMEOUT)
         )
 
     def query(self, *texts: str) -> None:

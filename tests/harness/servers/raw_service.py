@@ -9,7 +9,7 @@ from typing import Any
 
 from jeepney import DBusAddress, MatchRule, message_bus
 
-from ..process import PATIENCE
+from ..process import WAIT_TIMEOUT
 from .bus import Bus, call
 
 NAME = "org.freedesktop.secrets"
@@ -81,7 +81,7 @@ class RawService:
         with self._connection.filter(rule) as ends:
             self._connection.send_and_get_reply(message_bus.AddMatch(rule))
             self._call(prompt, _S + "Prompt", "Prompt", "s", ("",))
-            end = self._connection.recv_until_filtered(ends, timeout=PATIENCE)
+            end = self._connection.recv_until_filtered(ends, timeout=WAIT_TIMEOUT)
             self._connection.send_and_get_reply(message_bus.RemoveMatch(rule))
         return end.body[0]
 

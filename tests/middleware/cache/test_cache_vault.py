@@ -14,7 +14,7 @@ from factorywager.stores.store import Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.caller import Caller
 from harness.child import start_python
-from harness.process import PATIENCE, Process
+from harness.process import WAIT_TIMEOUT, Process
 from harness.timing import under
 
 from .conftest import SERVICE
@@ -52,7 +52,7 @@ class Other:
 
     def do(self, statement: str) -> None:
         self.process.write(statement.encode() + b"\n")
-        self.process.wait_for_line(f"DONE {self._number}", within=PATIENCE)
+        self.process.wait_for_line(f"DONE {self._number}", within=WAIT_TIMEOUT)
         self._number += 1
 
 

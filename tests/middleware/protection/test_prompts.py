@@ -19,7 +19,7 @@ from factorywager.system import pinentry
 from factorywager.system.pinentry import Pinentry, list_pinentries
 from factorywager.system.trusted_programs import find_installed, find_recorded
 from harness.parts import require
-from harness.process import PATIENCE, Process
+from harness.process import WAIT_TIMEOUT, Process
 from harness.terminal import Terminal
 
 ASK = """
@@ -117,9 +117,9 @@ def test_pinentry_curses_shows_the_text_and_returns_the_answer(
         terminal.expect("Cancel")
         terminal.type("\t\t\r" if typed is None else f"{typed}\r")
         if typed is None:
-            assert isinstance(answer.exception(PATIENCE), CanceledError)
+            assert isinstance(answer.exception(WAIT_TIMEOUT), CanceledError)
         else:
-            assert answer.result(PATIENCE).reveal() == typed
+            assert answer.result(WAIT_TIMEOUT).reveal() == typed
     terminal.type("\x03")
     terminal.end()
 
@@ -151,15 +151,15 @@ def test_a_graphical_pinentry_is_answered_or_times_out(monkeypatch: pytest.Monke
     def press(*keys: str) -> None:
         window = ["search", "--sync", "--onlyvisible", "--name", "FactoryWager", "windowfocus", "--sync"]
         for words in (window, ["key", *keys]):
-            subprocess.run([xdotool, *words], check=True, timeout=PATIENCE)
+            subprocess.run([xdotool, *words], check=True, timeout=WAIT_TIMEOUT)
 
     with UserPrompter(describe_request(["STRIPE_KEY"]), pinentry=program) as person, ThreadPoolExecutor() as pool:
         answer = pool.submit(person.ask_secret, "Passphrase")
         press("a", "percent", "4", "1", "Return")
-        assert answer.result(PATIENCE).reveal() == "a%41"
+        assert answer.result(WAIT_TIMEOUT).reveal() == "a%41"
         answer = pool.submit(person.ask_secret, "Passphrase")
         press("Escape")
-        assert isinstance(answer.exception(PATIENCE), CanceledError)
+        assert isinstance(answer.exception(WAIT_TIMEOUT), CanceledError)
         monkeypatch.setattr(prompts, "list_pinentries", lambda _: [*require("pinentry-curses"), program])
         person.show_notice("Touch your key")  # the first program fails without a terminal
         press("shift")

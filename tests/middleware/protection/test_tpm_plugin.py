@@ -13,7 +13,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.parts import require
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.terminal import at_terminal
 
 from .test_prompts import write_program
@@ -62,7 +62,7 @@ def plugins(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> I
 def generate_identity(command: CommandLine, plugins: Path, *options: str) -> str:
     """Write tpm.txt, and return its public key."""
     argv = [plugins / "age-plugin-tpm", "--generate", "--pin", *options]
-    text = subprocess.check_output(argv, env={"AGE_TPM_PIN": PIN}, text=True, timeout=PATIENCE)
+    text = subprocess.check_output(argv, env={"AGE_TPM_PIN": PIN}, text=True, timeout=WAIT_TIMEOUT)
     (command.directory / "tpm.txt").write_text(text)
     return text.partition("# Recipient: ")[2].split()[0]
 

@@ -24,7 +24,7 @@ from factorywager.stores.store import Store
 from harness.child import start_python
 from harness.forks import fork, status_of
 from harness.parts import require
-from harness.process import PATIENCE, Process
+from harness.process import WAIT_TIMEOUT, Process
 from harness.stores import OS_STORE, VAULTS, open_store
 
 SERVICE = "com.example.core"
@@ -91,7 +91,7 @@ def dump(tmp_path: Path) -> Callable[[int], bytes]:
 
     def make(pid: int) -> bytes:
         subprocess.run(
-            [gcore, "-o", tmp_path / "core", str(pid)], check=True, capture_output=True, timeout=PATIENCE * 6
+            [gcore, "-o", tmp_path / "core", str(pid)], check=True, capture_output=True, timeout=WAIT_TIMEOUT * 6
         )
         return _memory((tmp_path / f"core.{pid}").read_bytes())
 

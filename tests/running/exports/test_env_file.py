@@ -16,7 +16,7 @@ import pytest
 from factorywager.errors import PlatformError
 from harness.command_line import CommandLine
 from harness.parts import node_home, require
-from harness.process import PATIENCE, eventually, interruptible
+from harness.process import WAIT_TIMEOUT, eventually, interruptible
 
 pytestmark = pytest.mark.external
 
@@ -63,13 +63,13 @@ def served(project: CommandLine, request: pytest.FixtureRequest) -> Iterator[sub
         yield process
     finally:
         process.kill()
-        process.communicate(timeout=PATIENCE)
+        process.communicate(timeout=WAIT_TIMEOUT)
 
 
 def _read(project: CommandLine, *argv: str | Path, env: dict[str, str] | None = None) -> str:
     done = subprocess.run(
         argv, cwd=project.directory, env={**project.env, **(env or {})}, capture_output=True, text=True,
-        timeout=PATIENCE, check=False,
+        timeout=WAIT_TIMEOUT, check=False,
     )  # fmt: skip
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -122,7 +122,7 @@ def test_a_warning_about_a_value_is_printed_once(project: CommandLine, served: s
     for _ in range(3):
         assert (project.directory / ".env").read_text().startswith("A=")
     served.terminate()
-    assert served.communicate(timeout=PATIENCE)[1].count("A: ") == 1
+    assert served.communicate(timeout=WAIT_TIMEOUT)[1].count("A: ") == 1
 
 
 needs_memory_files = pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="only Linux has files in memory")
@@ -160,7 +160,7 @@ def test_a_file_that_an_editor_puts_in_the_place_of_the_link_stays(
     (project.directory / "draft").write_text("A=mine\n")
     (project.directory / "draft").rename(path)
     served.terminate()
-    assert served.wait(PATIENCE) == 0
+    assert served.wait(WAIT_TIMEOUT) == 0
     assert path.read_text() == "A=mine\n"
 
 
@@ -176,9 +176,9 @@ def test_it_is_gone_at_the_end_and_nobody_hangs(
     reader = subprocess.Popen(["cat", ".env"], cwd=project.directory, stdout=subprocess.PIPE)
     served.send_signal(number)
     served.send_signal(signal.SIGCONT)
-    served.wait(PATIENCE)
+    served.wait(WAIT_TIMEOUT)
     assert served.returncode == (0 if number != signal.SIGKILL else -signal.SIGKILL)
-    reader.communicate(timeout=PATIENCE)
+    reader.communicate(timeout=WAIT_TIMEOUT)
     eventually(lambda: not os.path.lexists(path), "the pipe is removed")
     assert sorted(each.name for each in project.directory.iterdir()) == ["factorywager.toml"]
 
@@ -194,7 +194,7 @@ def test_it_ends_when_nobody_would_get_an_answer(project: CommandLine, served: s
                 waiting.append(int(path.parent.name))
     (door,) = waiting
     os.kill(door, signal.SIGKILL)
-    assert served.wait(PATIENCE) == PlatformError.exit_status
+    assert served.wait(WAIT_TIMEOUT) == PlatformError.exit_status
     assert not (project.directory / ".env").exists()
 
 

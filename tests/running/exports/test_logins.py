@@ -13,7 +13,7 @@ import pytest
 from factorywager.errors import ArgumentValueError
 from factorywager.running.exports.registry import EXPORTS
 from harness.parts import require
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.guarded_server import GuardedServer
 
 pytestmark = pytest.mark.external
@@ -43,7 +43,7 @@ def test_curl_reads_a_netrc(tmp_path: Path) -> None:
         for password in _PASSWORDS:
             file.write_text(EXPORTS["netrc"].write({"A": _url(password, server.url)}))
             words = [curl, "--silent", "--fail", "--netrc-file", file, server.url]
-            subprocess.run(words, check=True, timeout=PATIENCE, env={})
+            subprocess.run(words, check=True, timeout=WAIT_TIMEOUT, env={})
     finally:
         server.stop()
     assert server.accounts == [f"app:{password}" for password in _PASSWORDS]
@@ -105,7 +105,7 @@ def test_mariadb_reads_an_option_file(password: str, tmp_path: Path) -> None:
     said = {}
     for name in values:
         argv = [program, f"--defaults-file={file}", f"--defaults-group-suffix={name}", "client"]
-        done = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=PATIENCE)
+        done = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=WAIT_TIMEOUT)
         said[name] = done.stdout.splitlines()
     assert said == {
         "ONE": ["--host=127.0.0.1", "--port=3307", "--user=app", f"--password={password}"],

@@ -306,7 +306,7 @@ def test_daemons_answer_anything_over_a_socket(fake: FakeSecretService, monkeypa
         data = bytes(reply.serialise(serial))
         return (_spoiled(data, chance) if chance.randrange(4) == 0 else data), None
 
-    monkeypatch.setattr("factorywager.testing.secret_service.bus.damaged", spoil)
+    monkeypatch.setattr("factorywager.testing.secret_service.bus.maybe_damage", spoil)
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     with Secrets("secret-service", interactive=True, timeout=0.1) as secrets:
         for turn in range(often(700)):

@@ -14,7 +14,7 @@ from jeepney.low_level import HeaderFields, Message, MessageType
 
 from factorywager.testing import FakeSecretService
 from factorywager.testing.secret_service import GNOME_KEYRING, KEEPASSXC, KWALLET, Fault
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -50,7 +50,7 @@ class Script:
         self, step: str, path: str, interface: str, member: str, types: str = "", body: tuple[Any, ...] = ()
     ) -> tuple[Any, ...]:
         call = new_method_call(DBusAddress(path, NAME, interface), member, types or None, body)
-        reply: Message = self._connection.send_and_get_reply(call, timeout=PATIENCE)
+        reply: Message = self._connection.send_and_get_reply(call, timeout=WAIT_TIMEOUT)
         fields = reply.header.fields
         if reply.header.message_type is MessageType.error:
             self.seen[step] = fields[HeaderFields.error_name]
@@ -73,7 +73,7 @@ class Script:
         with self._connection.filter(rule) as ends:
             self._connection.send_and_get_reply(message_bus.AddMatch(rule))
             self.call(f"{step}: prompt", prompt, _S + "Prompt", "Prompt", "s", ("",))
-            end = self._connection.recv_until_filtered(ends, timeout=PATIENCE)
+            end = self._connection.recv_until_filtered(ends, timeout=WAIT_TIMEOUT)
         self.seen[f"{step}: completed"] = (end.header.fields[HeaderFields.signature], end.body[0], end.body[1][0])
         return end.body[1][1]
 

@@ -17,7 +17,7 @@ from factorywager.system.bus.asynchronous import AsyncBus
 from factorywager.system.bus.blocking import BlockingBus
 from factorywager.system.bus.wire import conversation as dbus
 from factorywager.system.bus.wire.message import MethodCall
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.bus import Bus, call
 
 pytestmark = pytest.mark.external
@@ -55,7 +55,7 @@ def _serve(bus: Bus, daemon: DBusConnection) -> Callable[[], None]:
     def work() -> None:
         with bus.connect() as hostile:
             while True:
-                message = daemon.receive(timeout=PATIENCE)
+                message = daemon.receive(timeout=WAIT_TIMEOUT)
                 if message.header.message_type is not MessageType.method_call:
                     continue
                 fields = message.header.fields
@@ -68,7 +68,7 @@ def _serve(bus: Bus, daemon: DBusConnection) -> Callable[[], None]:
 
     thread = threading.Thread(target=work, daemon=True)
     thread.start()
-    return lambda: thread.join(PATIENCE)
+    return lambda: thread.join(WAIT_TIMEOUT)
 
 
 def _calls(bus: BlockingBus | AsyncBus) -> list[list[MethodCall]]:
@@ -79,10 +79,10 @@ def _calls(bus: BlockingBus | AsyncBus) -> list[list[MethodCall]]:
 
 def test_a_forged_reply_is_not_taken_for_the_daemons(bus: Bus, daemon: DBusConnection) -> None:
     done = _serve(bus, daemon)
-    connection = BlockingBus.connect(Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     for calls in _calls(connection):
-        connection.call(calls, Deadline(PATIENCE))
-    (reply,) = connection.call([api.search({})], Deadline(PATIENCE))
+        connection.call(calls, Deadline(WAIT_TIMEOUT))
+    (reply,) = connection.call([api.search({})], Deadline(WAIT_TIMEOUT))
     connection.close()
     done()
     assert reply.body == (["/true"], [])
@@ -90,10 +90,10 @@ def test_a_forged_reply_is_not_taken_for_the_daemons(bus: Bus, daemon: DBusConne
 
 def test_nor_in_asyncio(bus: Bus, daemon: DBusConnection) -> None:
     async def main() -> object:
-        connection = await AsyncBus.connect(Deadline(PATIENCE))
+        connection = await AsyncBus.connect(Deadline(WAIT_TIMEOUT))
         for calls in _calls(connection):
-            await connection.call(calls, Deadline(PATIENCE))
-        (reply,) = await connection.call([api.search({})], Deadline(PATIENCE))
+            await connection.call(calls, Deadline(WAIT_TIMEOUT))
+        (reply,) = await connection.call([api.search({})], Deadline(WAIT_TIMEOUT))
         connection.close()
         return reply.body
 
@@ -116,25 +116,25 @@ def test_a_daemon_that_starts_while_it_is_greeted_is_heard(bus: Bus, monkeypatch
     """The order after an activation: the bus reports the owner by a signal, because the name had none when it was
     asked."""
     bus.enter(monkeypatch)
-    connection = BlockingBus.connect(Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     owner = connection.router.trust_name_owner(api.BUS_NAME)
-    _, _, reply = connection.call([dbus.hello(), dbus.add_match(api.OWNER_CHANGED), owner], Deadline(PATIENCE))
+    _, _, reply = connection.call([dbus.hello(), dbus.add_match(api.OWNER_CHANGED), owner], Deadline(WAIT_TIMEOUT))
     assert dbus.error_name(reply) == "org.freedesktop.DBus.Error.NameHasNoOwner"
     with bus.connect() as daemon:
         assert call(daemon, _BUS, "RequestName", "su", (api.BUS_NAME, 4)) == (_NAME_IS_OURS,)
         done = _serve(bus, daemon)
-        (reply,) = connection.call([api.search({})], Deadline(PATIENCE))
+        (reply,) = connection.call([api.search({})], Deadline(WAIT_TIMEOUT))
         done()
     connection.close()
     assert reply.body == (["/true"], [])
 
 
 def test_a_forged_change_of_owner_is_no_change(bus: Bus, daemon: DBusConnection) -> None:
-    connection = BlockingBus.connect(Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     heard = connection.router.subscribe(api.is_owner_change)
     hello, *_ = connection.call(
         [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), connection.router.trust_name_owner(api.BUS_NAME)],
-        Deadline(PATIENCE),
+        Deadline(WAIT_TIMEOUT),
     )
     with bus.connect() as hostile:
         emitter = DBusAddress("/org/freedesktop/DBus", interface="org.freedesktop.DBus")
@@ -142,10 +142,10 @@ def test_a_forged_change_of_owner_is_no_change(bus: Bus, daemon: DBusConnection)
         signal.header.fields[HeaderFields.destination] = hello.body[0]
         hostile.send(signal)
         call(hostile, _BUS, "GetId")
-        connection.call([dbus.ping()], Deadline(PATIENCE))
+        connection.call([dbus.ping()], Deadline(WAIT_TIMEOUT))
         assert not heard.ready
         done = _serve(bus, daemon)
-        (reply,) = connection.call([api.search({})], Deadline(PATIENCE))
+        (reply,) = connection.call([api.search({})], Deadline(WAIT_TIMEOUT))
         done()
     connection.close()
     assert reply.body == (["/true"], [])

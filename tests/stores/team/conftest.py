@@ -25,7 +25,7 @@ class Member:
     def __init__(self, place: Path) -> None:
         self.place = place
         self.own = ProcessMemory()  # which closing leaves as it is, as any store that lasts
-        self.store = TeamStore(str(place), keeper=lambda: FixedChoice(self.own))
+        self.store = TeamStore(str(place), key_store=lambda: FixedChoice(self.own))
 
     @staticmethod
     def terms() -> Terms:

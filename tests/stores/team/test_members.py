@@ -290,7 +290,7 @@ def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: py
     subprocess.run(["ssh-keygen", "-q", "-t", kind, "-b", "2048", "-N", "", "-f", file], check=True, timeout=60)
     alice.add("bob", file.with_suffix(".pub").read_text())
     monkeypatch.setenv("FACTORYWAGER_TEAM_IDENTITY_FILE", str(file))
-    bob = TeamStore(str(alice.place), keeper=open_user_store)
+    bob = TeamStore(str(alice.place), key_store=open_user_store)
     assert Secrets(bob).get(SERVICE, "token") == "made-up-one"
     Secrets(bob).set(SERVICE, "token", "bob's")
     assert _get(alice) == "bob's"
@@ -306,7 +306,7 @@ def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "made up", "-f", file], check=True, timeout=60)
     monkeypatch.setenv("FACTORYWAGER_TEAM_IDENTITY_FILE", str(file))
     with pytest.raises(AuthenticationError, match="protected by a passphrase"):
-        Secrets(TeamStore(str(alice.place), keeper=open_user_store)).get(SERVICE, "token")
+        Secrets(TeamStore(str(alice.place), key_store=open_user_store)).get(SERVICE, "token")
 
 
 def test_without_the_extra_it_says_what_to_install(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:

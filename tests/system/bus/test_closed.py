@@ -15,15 +15,15 @@ from factorywager.flow import Deadline
 from factorywager.system.bus.blocking import BlockingBus
 from factorywager.system.bus.wire import conversation as dbus
 from harness.forks import fork, status_of
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.servers.bus import Bus
 
 pytestmark = pytest.mark.external
 
 
 def test_a_closed_connection_does_not_poll_a_reused_descriptor(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
-    connection = BlockingBus.connect(Deadline(PATIENCE))
-    connection.call([dbus.hello()], Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
+    connection.call([dbus.hello()], Deadline(WAIT_TIMEOUT))
     signals = connection.router.subscribe(lambda signal: False)
     others: list[socket.socket] = []
     make = select.poll
@@ -43,7 +43,7 @@ def test_a_closed_connection_does_not_poll_a_reused_descriptor(bus: Bus, monkeyp
     monkeypatch.setattr(select, "poll", Closing)
     try:
         with pytest.raises(UnavailableError):
-            connection.wait_for_signal(signals, Deadline(PATIENCE))
+            connection.wait_for_signal(signals, Deadline(WAIT_TIMEOUT))
     finally:
         for each in others:
             each.close()
@@ -52,16 +52,16 @@ def test_a_closed_connection_does_not_poll_a_reused_descriptor(bus: Bus, monkeyp
 
 def test_a_program_that_becomes_a_daemon_has_closed_it(bus: Bus) -> None:
     """A store connects again after this error, and after no other."""
-    connection = BlockingBus.connect(Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     os.close(connection._socket.fileno())
     with pytest.raises(UnavailableError):
-        connection.call([dbus.hello()], Deadline(PATIENCE))
+        connection.call([dbus.hello()], Deadline(WAIT_TIMEOUT))
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
 def test_a_child_takes_no_lock_that_another_thread_had(bus: Bus) -> None:
     """That thread does not exist there, so the child waited for ever, one time in 3,000."""
-    connection = BlockingBus.connect(Deadline(PATIENCE))
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     held = threading.Lock()
     connection.router.subscribe(lambda signal: False).on_message = lambda: assert_free(held)
     with held:

@@ -66,19 +66,19 @@ class BackupCollector:
         store = run(self._operations.serving(self._operations.terms()))
         for name in RECORD_KINDS:
             yield from self._collect_records(name)
-        for whole in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
-            if is_reserved(whole.ref.service) and whole.ref.service not in _INCLUDED_RESERVED_SERVICES:
+        for entry in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
+            if is_reserved(entry.ref.service) and entry.ref.service not in _INCLUDED_RESERVED_SERVICES:
                 continue
-            if whole.present is None:
-                self.lost.append(f"{whole.ref} cannot be read")
+            if entry.present is None:
+                self.lost.append(f"{entry.ref} cannot be read")
                 continue
-            if whole.lost:
-                self.lost.append(f"{format_count(whole.lost, 'previous version')} of {whole.ref} cannot be read")
-            if is_user_entry(whole.ref):
+            if entry.lost:
+                self.lost.append(f"{format_count(entry.lost, 'previous version')} of {entry.ref} cannot be read")
+            if is_user_entry(entry.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
-                self.hashes.append(hash_entry(store.name, whole.ref, whole.created if store.name == "vault" else None))
-            yield BackupEntry(_drop_unsafe_versions(whole))
+                self.hashes.append(hash_entry(store.name, entry.ref, entry.created if store.name == "vault" else None))
+            yield BackupEntry(_drop_unsafe_versions(entry))
         if not self.entries and not self.lost:
             raise self._operations.error(
                 NotFoundError,
@@ -91,23 +91,23 @@ class BackupCollector:
             yield BackupFolder(f"~{path[len(home or '') :]}" if is_within else path, service)
 
     def _collect_records(self, name: str) -> Iterator[BackupItem]:
-        room = RecordStore(self._operations, name)
+        record_store = RecordStore(self._operations, name)
         try:
-            wholes: Iterable[FullEntry] = run(room.snapshot())
-            if name == "integrations" and (wholes := list(wholes)):  # `fw protect` of 1.4.0 left these behind
-                pieces = [BackupEntry(whole, name) for whole in wholes]
-                exposing = find_exposing_runs(pieces, find_protected_refs(self._operations))
-                wholes = [whole for whole in wholes if get_run_id(whole.ref.name) not in exposing]
-            for whole in wholes:
-                if whole.present is None:
+            entries: Iterable[FullEntry] = run(record_store.snapshot())
+            if name == "integrations" and (entries := list(entries)):  # `fw protect` of 1.4.0 left these behind
+                items = [BackupEntry(entry, name) for entry in entries]
+                exposing = find_exposing_runs(items, find_protected_refs(self._operations))
+                entries = [entry for entry in entries if get_run_id(entry.ref.name) not in exposing]
+            for entry in entries:
+                if entry.present is None:
                     self.lost.append(f"one of the records of {name} cannot be read")
                 else:
-                    self.runs[name] += whole.ref.name.startswith("journal/")
-                    yield BackupEntry(whole, name)
+                    self.runs[name] += entry.ref.name.startswith("journal/")
+                    yield BackupEntry(entry, name)
         except StoreError as error:
             self.lost.append(f"the records of {name} cannot be read: {error.message}")
         finally:
-            room.close()
+            record_store.close()
 
     def _snapshot_entries(self) -> Iterator[FullEntry]:
         """The entries of a store that can copy them all at one moment."""
@@ -121,29 +121,29 @@ class BackupCollector:
         """The entries of any other store, each as it is when it is read."""
         infos = {Ref(info.service, info.name): info for info in run(self._operations.list())}
         for service in sorted({ref.service for ref in infos}):
-            every = sorted(ref.name for ref in infos if ref.service == service)
-            for names in (every[at : at + _BATCH_SIZE] for at in range(0, len(every), _BATCH_SIZE)):
+            all_names = sorted(ref.name for ref in infos if ref.service == service)
+            for names in (all_names[start : start + _BATCH_SIZE] for start in range(0, len(all_names), _BATCH_SIZE)):
                 found = run(self._operations.get_readable(service, names))
-                former = read_previous_versions(self._operations, store, service, names)
+                previous = read_previous_versions(self._operations, store, service, names)
                 for name in names:
                     info = infos[Ref(service, name)]
                     value = found.get(name)
                     if value is None and name not in found.unreadable:
                         continue  # it has just been deleted
-                    before = [each for each in former.get(name, ()) if each.value != value]
-                    if before and not (before[0].written and before[0].written.timestamp()):
-                        before[0] = before[0]._replace(written=info.created)  # when it came, no history was kept
+                    older = [each for each in previous.get(name, ()) if each.value != value]
+                    if older and not (older[0].written and older[0].written.timestamp()):
+                        older[0] = older[0]._replace(written=info.created)  # when it came, no history was kept
                     present = None if value is None else Former(value, info.modified or info.created)
-                    yield FullEntry(Ref(service, name), present, before, info.created, info.expires)
+                    yield FullEntry(Ref(service, name), present, older, info.created, info.expires)
 
 
-def _drop_unsafe_versions(whole: FullEntry) -> FullEntry:
+def _drop_unsafe_versions(entry: FullEntry) -> FullEntry:
     """Drop the key records of former passphrases, and the plaintext that an interrupted `fw protect` has left."""
-    if whole.ref.service == PROTECTION:
-        return whole._replace(former=())
-    if whole.present is not None and is_protected(whole.present.value):
-        return whole._replace(former=[each for each in whole.former if is_protected(each.value)])
-    return whole
+    if entry.ref.service == PROTECTION:
+        return entry._replace(former=())
+    if entry.present is not None and is_protected(entry.present.value):
+        return entry._replace(former=[each for each in entry.former if is_protected(each.value)])
+    return entry
 
 
 def read_previous_versions(
@@ -153,10 +153,10 @@ def read_previous_versions(
     found: dict[str, list[Former]] = {}
     if is_native(store.name) or isinstance(store, HasFormer):
 
-        def former(store: Store, terms: Terms) -> Flow[Formers]:
+        def fetch_versions(store: Store, terms: Terms) -> Flow[Formers]:
             return cast("HasFormer", store).former(service, names, terms)
 
-        for name, version, value in run(operations.administer(Verb.GET_VERSION, former, service, *names)):
+        for name, version, value in run(operations.administer(Verb.GET_VERSION, fetch_versions, service, *names)):
             if value is not None:
                 found.setdefault(name, []).append(Former(value, version.written))
     return found

@@ -53,17 +53,17 @@ def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[byt
         NotFoundError: there is no such folder.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
     """
-    written, sealing = blake2b(), AgeEncryptor(recipients)
+    written, encryptor = blake2b(), AgeEncryptor(recipients)
     try:
         with open_atomic(path, 0o600, _FAILURES, over=over, is_encrypted=True) as descriptor:
-            write_all(descriptor, sealing.header)
+            write_all(descriptor, encryptor.header)
             for line in lines:
                 written.update(line)
-                for piece in sealing.add(line):
-                    write_all(descriptor, piece)
-            write_all(descriptor, sealing.end())
+                for chunk in encryptor.add(line):
+                    write_all(descriptor, chunk)
+            write_all(descriptor, encryptor.end())
             flush_and_drop_cache(descriptor)
-            _verify_written(descriptor, sealing, written.digest(), path)
+            _verify_written(descriptor, encryptor, written.digest(), path)
             return os.fstat(descriptor).st_size
     except ConflictError:
         raise _exists_error(path) from None
@@ -83,12 +83,12 @@ def _exists_error(path: str) -> ConflictError:
     return ConflictError(f"{path} already exists", hint="choose another name, or pass --force to overwrite it")
 
 
-def _verify_written(descriptor: int, sealing: AgeEncryptor, digest: bytes, path: str) -> None:
+def _verify_written(descriptor: int, encryptor: AgeEncryptor, digest: bytes, path: str) -> None:
     found = blake2b()
     try:
-        is_same = read_at(descriptor, len(sealing.header), 0) == sealing.header
-        for piece in decrypt_chunks(_make_reader(descriptor, parse_header(sealing.header)[1]), sealing.key):
-            found.update(piece)
+        is_same = read_at(descriptor, len(encryptor.header), 0) == encryptor.header
+        for chunk in decrypt_chunks(_make_reader(descriptor, parse_header(encryptor.header)[1]), encryptor.key):
+            found.update(chunk)
     except CorruptError:
         is_same = False
     if not is_same or found.digest() != digest:
@@ -169,34 +169,34 @@ def _corrupt_backup_error(path: str, error: CorruptError) -> CorruptError:
     return CorruptError(f"cannot restore {path}: {error.message}", hint=_OTHER_COPY_HINT)
 
 
-def _make_reader(descriptor: int, at: int) -> Callable[[int], bytes]:
+def _make_reader(descriptor: int, offset: int) -> Callable[[int], bytes]:
     """Return a read function that starts at an offset in the unarmored data. Only the last read is short."""
-    pieces, buffer = remove_armor(_read_chunks(descriptor)), bytearray()
+    chunks, buffer = remove_armor(_read_chunks(descriptor)), bytearray()
 
     def read(size: int) -> bytes:
-        while len(buffer) < size and (more := next(pieces, b"")):
+        while len(buffer) < size and (more := next(chunks, b"")):
             buffer.extend(more)
         found = bytes(buffer[:size])
         del buffer[:size]
         return found
 
-    read(at)
+    read(offset)
     return read
 
 
 def _read_chunks(descriptor: int) -> Iterator[bytes]:
-    at = 0
-    while piece := read_at(descriptor, _CHUNK_SIZE, at):
-        yield piece
-        at += len(piece)
+    offset = 0
+    while chunk := read_at(descriptor, _CHUNK_SIZE, offset):
+        yield chunk
+        offset += len(chunk)
 
 
-def _split_lines(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def _split_lines(chunks: Iterable[bytes]) -> Iterator[bytes]:
     """Yield lines without newlines. An unterminated last line is dropped, so truncation is detected."""
-    begun = bytearray()
-    for piece in pieces:
-        first, *others = piece.split(b"\n")
-        begun += first
+    partial_line = bytearray()
+    for chunk in chunks:
+        first, *others = chunk.split(b"\n")
+        partial_line += first
         for line in others:
-            yield bytes(begun)
-            begun = bytearray(line)
+            yield bytes(partial_line)
+            partial_line = bytearray(line)

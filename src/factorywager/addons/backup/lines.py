@@ -65,31 +65,31 @@ class BackupFolder(NamedTuple):
 BackupItem: TypeAlias = BackupEntry | BackupFolder
 
 
-def encode_backup(head: BackupHeader, pieces: Iterable[BackupItem]) -> Iterator[bytes]:
+def encode_backup(header: BackupHeader, items: Iterable[BackupItem]) -> Iterator[bytes]:
     """The lines of a backup."""
     yield _encode_line(
-        {_FORMAT_KEY: FORMAT.number, **head._asdict(), "made": head.made.isoformat(timespec="microseconds")}
+        {_FORMAT_KEY: FORMAT.number, **header._asdict(), "made": header.made.isoformat(timespec="microseconds")}
     )
     number = 1
-    for piece in pieces:
-        for said in _serialize_item(piece):
-            yield _encode_line(said)
+    for item in items:
+        for record in _serialize_item(item):
+            yield _encode_line(record)
             number += 1
     yield _encode_line({"lines": number})
 
 
-def _serialize_item(piece: BackupItem) -> Iterator[dict[str, Any]]:
-    if isinstance(piece, BackupFolder):
-        yield {"folder": piece.path, "service": piece.service}
+def _serialize_item(item: BackupItem) -> Iterator[dict[str, Any]]:
+    if isinstance(item, BackupFolder):
+        yield {"folder": item.path, "service": item.service}
         return
-    whole, room = piece
-    names = {"room": room} if room else {}
-    names |= whole.ref._asdict()
-    for each in whole.former:
+    entry, record_kind = item
+    names = {"room": record_kind} if record_kind else {}
+    names |= entry.ref._asdict()
+    for each in entry.former:
         yield names | _encode_dates(written=each.written) | _encode_value(each.value)
-    if whole.present is not None:
-        dates = _encode_dates(written=whole.present.written, created=whole.created, expires=whole.expires)
-        yield names | {"current": True} | dates | _encode_value(whole.present.value)
+    if entry.present is not None:
+        dates = _encode_dates(written=entry.present.written, created=entry.created, expires=entry.expires)
+        yield names | {"current": True} | dates | _encode_value(entry.present.value)
 
 
 def _encode_dates(**dates: datetime | None) -> dict[str, str]:
@@ -104,8 +104,8 @@ def _encode_value(value: Secret) -> dict[str, str]:
             return {"base64": b64encode(view).decode()}
 
 
-def _encode_line(said: dict[str, Any]) -> bytes:
-    return json.dumps(said, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
+def _encode_line(record: dict[str, Any]) -> bytes:
+    return json.dumps(record, ensure_ascii=False, separators=(",", ":")).encode() + b"\n"
 
 
 def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]:
@@ -115,32 +115,32 @@ def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]
         CorruptError: it is no backup, or some of it is missing.
         UnavailableError: a later version wrote it.
     """
-    number, former, is_whole = 0, list[Former](), False
+    number, former, is_complete = 0, list[Former](), False
     for number, line in enumerate(lines):
         try:
-            said: dict[str, Any] = json.loads(line)
+            record: dict[str, Any] = json.loads(line)
             if not number:
-                FORMAT.check_version(said[_FORMAT_KEY])
-                yield BackupHeader(str(said["store"]), datetime.fromisoformat(said["made"]), str(said["program"]))
-            elif "lines" in said:
-                is_whole = said["lines"] == number
-            elif "folder" in said:
-                yield BackupFolder(str(said["folder"]), str(said["service"]))
+                FORMAT.check_version(record[_FORMAT_KEY])
+                yield BackupHeader(str(record["store"]), datetime.fromisoformat(record["made"]), str(record["program"]))
+            elif "lines" in record:
+                is_complete = record["lines"] == number
+            elif "folder" in record:
+                yield BackupFolder(str(record["folder"]), str(record["service"]))
             else:
-                value = Secret(said["value"] if "value" in said else b64decode(said["base64"], validate=True))
-                former.append(Former(value, _decode_date(said, "written")))
-                if said.get("current"):
-                    present, ref = former.pop(), Ref.of(said["service"], said["name"])
-                    whole = FullEntry(
-                        ref, present, tuple(former), _decode_date(said, "created"), _decode_date(said, "expires")
+                value = Secret(record["value"] if "value" in record else b64decode(record["base64"], validate=True))
+                former.append(Former(value, _decode_date(record, "written")))
+                if record.get("current"):
+                    present, ref = former.pop(), Ref.of(record["service"], record["name"])
+                    entry = FullEntry(
+                        ref, present, tuple(former), _decode_date(record, "created"), _decode_date(record, "expires")
                     )
                     former.clear()
-                    yield BackupEntry(whole, str(said.get("room", "")))
+                    yield BackupEntry(entry, str(record.get("room", "")))
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
             raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
-    if not is_whole:
+    if not is_complete:
         raise CorruptError("the file is truncated")
 
 
-def _decode_date(said: dict[str, Any], name: str) -> datetime | None:
-    return datetime.fromisoformat(said[name]) if name in said else None
+def _decode_date(record: dict[str, Any], name: str) -> datetime | None:
+    return datetime.fromisoformat(record[name]) if name in record else None

@@ -73,15 +73,15 @@ def remove_unfinished(folder: str, store: str) -> None:
                 discard(path)
 
 
-def list_newest_first(folder: str, store: str, made: str) -> list[str]:
+def list_newest_first(folder: str, store: str, newest: str) -> list[str]:
     """The names of this computer's backups of a store.
 
     Args:
-        made: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
+        newest: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
     """
     ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
     found = [name for name in os.listdir(folder) if ours.fullmatch(name)]
-    return sorted(found, key=lambda name: (name <= made, name), reverse=True)
+    return sorted(found, key=lambda name: (name <= newest, name), reverse=True)
 
 
 def record_spared(store: str, folder: str, name: str | None) -> None:
@@ -114,5 +114,5 @@ def _build_name_prefix(store: str) -> str:
     from platform import node  # `status` needs only the time
 
     computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
-    own = crc32(os.fsencode(default_home()) + read_identity()) & 0xFFFF
-    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{own:04x}-"
+    home_hash = crc32(os.fsencode(default_home()) + read_identity()) & 0xFFFF
+    return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{home_hash:04x}-"

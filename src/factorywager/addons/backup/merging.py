@@ -36,60 +36,66 @@ class MergedEntry(NamedTuple):
     whole: FullEntry | None
 
 
-def merge_entry(here: FullEntry | None, there: FullEntry) -> MergedEntry:
+def merge_entry(current: FullEntry | None, backed_up: FullEntry) -> MergedEntry:
     """Merge the two versions of an entry.
 
     Args:
-        here: as the store has it, if it does.
-        there: as the backup has it; its value can be read.
+        current: as the store has it, if it does.
+        backed_up: as the backup has it; its value can be read.
     """
-    assert there.present is not None
-    if here is None:
-        return MergedEntry(RestoreOutcome.RESTORED, there)
-    created = min((date for date in (here.created, there.created) if date is not None), default=None)
-    if here.present is None:
-        former = _merge_versions(here.former, there.former)
-        return MergedEntry(RestoreOutcome.RESTORED, there._replace(former=former, created=created))
-    age = _compare_dates(here.present.written, there.present.written)
-    if here.present.value == there.present.value:
+    assert backed_up.present is not None
+    if current is None:
+        return MergedEntry(RestoreOutcome.RESTORED, backed_up)
+    created = min((date for date in (current.created, backed_up.created) if date is not None), default=None)
+    if current.present is None:
+        former = _merge_versions(current.former, backed_up.former)
+        return MergedEntry(RestoreOutcome.RESTORED, backed_up._replace(former=former, created=created))
+    age = _compare_dates(current.present.written, backed_up.present.written)
+    if current.present.value == backed_up.present.value:
         # the later date counts, or a backup from between the two would replace this value
-        return MergedEntry(RestoreOutcome.SAME, here._replace(present=there.present) if age < 0 else None)
+        return MergedEntry(RestoreOutcome.SAME, current._replace(present=backed_up.present) if age < 0 else None)
     if age < 0:
-        former = _merge_versions([*here.former, here.present], there.former)
-        return MergedEntry(RestoreOutcome.REPLACED, there._replace(former=former, created=created))
-    former = _merge_versions(here.former, [*there.former, there.present], but=here.present)
-    changed = [*map(id, former)] != [*map(id, here.former)]
+        former = _merge_versions([*current.former, current.present], backed_up.former)
+        return MergedEntry(RestoreOutcome.REPLACED, backed_up._replace(former=former, created=created))
+    former = _merge_versions(current.former, [*backed_up.former, backed_up.present], present=current.present)
+    changed = [*map(id, former)] != [*map(id, current.former)]
     return MergedEntry(
-        RestoreOutcome.NEWER if age else RestoreOutcome.CONFLICT, here._replace(former=former) if changed else None
+        RestoreOutcome.NEWER if age else RestoreOutcome.CONFLICT, current._replace(former=former) if changed else None
     )
 
 
-def is_superseded(here: FullEntry, there: FullEntry) -> bool:
+def is_superseded(current: FullEntry, backed_up: FullEntry) -> bool:
     """Whether the backup has the store's value as a previous version, and the store never had the backup's value."""
-    assert here.present is not None
-    assert there.present is not None
-    had = any(each.value == there.present.value for each in here.former)
-    return not had and any(each.value == here.present.value for each in there.former)
+    assert current.present is not None
+    assert backed_up.present is not None
+    had = any(each.value == backed_up.present.value for each in current.former)
+    return not had and any(each.value == current.present.value for each in backed_up.former)
 
 
-def merge_record(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
+def merge_record(current: FullEntry | None, backed_up: FullEntry) -> FullEntry | None:
     """Like `merge_entry`, for a record, where only the latest state counts. ``None`` if unchanged."""
-    assert there.present is not None
-    if here is None or here.present is None or _compare_dates(here.present.written, there.present.written) < 0:
-        return there._replace(former=())
+    assert backed_up.present is not None
+    if (
+        current is None
+        or current.present is None
+        or _compare_dates(current.present.written, backed_up.present.written) < 0
+    ):
+        return backed_up._replace(former=())
     return None
 
 
-def _merge_versions(own: Sequence[Former], others: Iterable[Former], but: Former | None = None) -> tuple[Former, ...]:
+def _merge_versions(
+    existing: Sequence[Former], others: Iterable[Former], present: Former | None = None
+) -> tuple[Former, ...]:
     """Merge two histories by date, dropping the oldest versions if there are too many.
 
     A version in ``others`` is skipped if the entry has had the same value since.
 
     Args:
-        but: the present value.
+        present: the present value.
     """
     latest: dict[Secret, datetime] = {}
-    for each in own if but is None else (*own, but):
+    for each in existing if present is None else (*existing, present):
         latest[each.value] = max(_get_date(each), latest.get(each.value, _LONG_AGO))
     more: list[Former] = []
     for each in sorted(others, key=_get_date, reverse=True):
@@ -97,7 +103,7 @@ def _merge_versions(own: Sequence[Former], others: Iterable[Former], but: Former
             latest[each.value] = _get_date(each)
             more.append(each)
     # those of others first: of two that are equally old the same one goes every time
-    return tuple(sorted([*reversed(more), *own], key=_get_date)[1 - VERSIONS_KEPT :])
+    return tuple(sorted([*reversed(more), *existing], key=_get_date)[1 - VERSIONS_KEPT :])
 
 
 def _get_date(former: Former) -> datetime:

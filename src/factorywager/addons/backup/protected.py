@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     from .lines import BackupItem
 
 
-def is_protected_entry(whole: FullEntry | None) -> bool:
-    return whole is not None and whole.present is not None and is_protected(whole.present.value)
+def is_protected_entry(entry: FullEntry | None) -> bool:
+    return entry is not None and entry.present is not None and is_protected(entry.present.value)
 
 
-def is_reencrypted(whole: FullEntry, earlier: FullEntry) -> bool:
+def is_reencrypted(entry: FullEntry, earlier: FullEntry) -> bool:
     """Return whether an entry looks like an earlier one after `fw protect` or `--rekey`, which keep its date."""
-    now, then = whole.present, earlier.present
+    now, then = entry.present, earlier.present
     if now is None or then is None or now.written is None or then.written is None or not is_protected(now.value):
         return False
     with suppress(CorruptError):
@@ -40,44 +40,44 @@ def is_reencrypted(whole: FullEntry, earlier: FullEntry) -> bool:
     return int(now.written.timestamp()) == int(then.written.timestamp())  # some stores keep whole seconds
 
 
-def encrypt_entry(whole: FullEntry, like: Secret, keys: KeyRecords) -> FullEntry:
-    """Return the entry with every version encrypted, to the key of the stored form ``like``."""
+def encrypt_entry(entry: FullEntry, template: Secret, keys: KeyRecords) -> FullEntry:
+    """Return the entry with every version encrypted, to the key of the stored form ``template``."""
 
     def encrypt(each: Former) -> Former:
         if is_protected(each.value):
             return each
-        public = keys.find(Envelope.parse(like).key_id).public
-        return each._replace(value=encrypt_value(public, whole.ref, each.value))
+        public = keys.find(Envelope.parse(template).key_id).public
+        return each._replace(value=encrypt_value(public, entry.ref, each.value))
 
-    return whole._replace(present=whole.present and encrypt(whole.present), former=[*map(encrypt, whole.former)])
+    return entry._replace(present=entry.present and encrypt(entry.present), former=[*map(encrypt, entry.former)])
 
 
-def find_exposing_runs(pieces: Iterable[BackupItem], protected: Collection[Ref]) -> set[str]:
+def find_exposing_runs(items: Iterable[BackupItem], protected: Collection[Ref]) -> set[str]:
     """Return the IDs of the runs among a backup's pieces that keep a now protected value in plaintext."""
     values: list[bytes] = []
     runs: dict[tuple[str, str], dict[str, bytes]] = {}
-    for piece in pieces:
-        if not isinstance(piece, BackupEntry) or (present := piece.whole.present) is None:
+    for item in items:
+        if not isinstance(item, BackupEntry) or (present := item.whole.present) is None:
             continue
-        if piece.room in ("migrations", "rotations", "syncs", "integrations"):
-            name = piece.whole.ref.name
+        if item.room in ("migrations", "rotations", "syncs", "integrations"):
+            name = item.whole.ref.name
             key = "journal" if name.startswith("journal/") else name.partition("/")[2].removeprefix("kept/")
-            runs.setdefault((piece.room, get_run_id(name)), {})[key] = bytes(present.value.bytes)
-        elif not piece.room and piece.whole.ref in protected:
+            runs.setdefault((item.room, get_run_id(name)), {})[key] = bytes(present.value.bytes)
+        elif not item.room and item.whole.ref in protected:
             values += [
-                bytes(each.value.bytes) for each in (*piece.whole.former, present) if not is_protected(each.value)
+                bytes(each.value.bytes) for each in (*item.whole.former, present) if not is_protected(each.value)
             ]
     search = ValueSearch(values)
 
-    def is_exposing(room: str, records: Mapping[str, bytes]) -> bool:
+    def is_exposing(record_kind: str, records: Mapping[str, bytes]) -> bool:
         journal = records.get("journal", b"{}")
-        if room != "integrations":
+        if record_kind != "integrations":
             is_named = any(_is_in_journal(ref, journal) for ref in protected)
         else:
             is_named = any(has_moved_login(json.loads(journal).get("items", ()), records, ref) for ref in protected)
         return ledger.PROTECTED_NAME not in records and (is_named or search.occurs_in(records.values()))
 
-    return {identity for (room, identity), records in runs.items() if is_exposing(room, records)}
+    return {identity for (record_kind, identity), records in runs.items() if is_exposing(record_kind, records)}
 
 
 def find_protected_refs(operations: Operations) -> set[Ref]:

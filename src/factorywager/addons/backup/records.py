@@ -53,31 +53,35 @@ class RecordStore:
             StoreError: they cannot be opened.
         """
         vault = yield from self._open_vault()
-        wholes = yield from vault.snapshot(self._operations.terms())
-        return (whole._replace(former=()) for whole in wholes if whole.ref.service in _SERVICES)
+        entries = yield from vault.snapshot(self._operations.terms())
+        return (entry._replace(former=()) for entry in entries if entry.ref.service in _SERVICES)
 
-    def add(self, given: Sequence[FullEntry], *, rehearses: bool) -> Flow[int]:
+    def add(self, records: Sequence[FullEntry], *, rehearses: bool) -> Flow[int]:
         """Add the records that are missing or older there; returns how many runs are new here.
 
         The record of a run itself comes last, so that a run is complete when it is found.
         """
         vault = yield from self._open_vault()
         terms = self._operations.terms()
-        given = yield from self._reconcile_keys(vault, given)
+        records = yield from self._reconcile_keys(vault, records)
         found: dict[Ref, bool] = {}
 
-        def decide(here: FullEntry | None, there: FullEntry) -> FullEntry | None:
-            made = None if here is not None and there.ref.name in _FINGERPRINT_KEYS else merge_record(here, there)
-            found[there.ref] = here is None and there.ref.name.startswith("journal/")
-            return made
+        def decide(current: FullEntry | None, backed_up: FullEntry) -> FullEntry | None:
+            merged = (
+                None
+                if current is not None and backed_up.ref.name in _FINGERPRINT_KEYS
+                else merge_record(current, backed_up)
+            )
+            found[backed_up.ref] = current is None and backed_up.ref.name.startswith("journal/")
+            return merged
 
         if rehearses:
-            for here, there in zip(
-                (yield from vault.get_full_entries([each.ref for each in given], terms)), given, strict=True
+            for current, backed_up in zip(
+                (yield from vault.get_full_entries([each.ref for each in records], terms)), records, strict=True
             ):
-                decide(here, there)
+                decide(current, backed_up)
             return sum(found.values())
-        held = yield from lock_records(
+        lock = yield from lock_records(
             vault.home,
             terms,
             busy=f"another process did not finish writing the records of {self.name}",
@@ -85,9 +89,9 @@ class RecordStore:
         )
         try:
             yield from vault.admin.ensure(Mode.SEALED, terms)
-            yield from vault.merge_entries(given, decide, terms)
+            yield from vault.merge_entries(records, decide, terms)
         finally:
-            held.close()
+            lock.close()
         return sum(found.values())
 
     def close(self) -> None:
@@ -101,25 +105,25 @@ class RecordStore:
             self._vault = open_record_vault(directory, self._key_store)
         return self._vault
 
-    def _reconcile_keys(self, vault: VaultStore, given: Sequence[FullEntry]) -> Flow[Sequence[FullEntry]]:
+    def _reconcile_keys(self, vault: VaultStore, records: Sequence[FullEntry]) -> Flow[Sequence[FullEntry]]:
         """Adapt restored records to the local ones, whose fingerprint key may be different.
 
         The keys of the runs in the backup become earlier ones then.  Marks of revoked values under another key mean
         nothing, and are left out.
         """
         terms = self._operations.terms()
-        fitting = []
-        own = yield from vault.get(ledger.KEY, terms)
+        reconciled = []
+        current_key = yield from vault.get(ledger.KEY, terms)
         has_revoked = (yield from vault.get(Ref(REVOKED, "key"), terms)) is not None
-        for each in given:
+        for each in records:
             assert each.present is not None
             if each.ref.service == REVOKED and has_revoked:
                 continue
             key = each.present.value
-            is_earlier = each.ref.service == ledger.SERVICE and each.ref.name.startswith(ledger.PREVIOUS_KEY.name)
-            if is_earlier or (each.ref == ledger.KEY and own is not None and own != key):
+            is_previous_key = each.ref.service == ledger.SERVICE and each.ref.name.startswith(ledger.PREVIOUS_KEY.name)
+            if is_previous_key or (each.ref == ledger.KEY and current_key is not None and current_key != key):
                 with key.bytes as view:  # one name for each key, every time
                     name = f"{ledger.PREVIOUS_KEY.name}/{blake2b(view, digest_size=8).hexdigest()}"
                 each = each._replace(ref=Ref(ledger.SERVICE, name))  # noqa: PLW2901
-            fitting.append(each)
-        return fitting
+            reconciled.append(each)
+        return reconciled

@@ -94,13 +94,13 @@ class BackupRestorer:
             StoreError: the store cannot be written.
         """
         keys, protection_keys = [], []
-        for piece in backup.read_items():
-            if isinstance(piece, BackupEntry):
-                _check_record_format(piece)
-                if piece.whole.ref.service == VAULT:
-                    keys.append(piece.whole)
-                elif piece.whole.ref.service == PROTECTION:
-                    protection_keys.append(piece.whole)
+        for item in backup.read_items():
+            if isinstance(item, BackupEntry):
+                _check_record_format(item)
+                if item.whole.ref.service == VAULT:
+                    keys.append(item.whole)
+                elif item.whole.ref.service == PROTECTION:
+                    protection_keys.append(item.whole)
         store = run(self._operations.serving(self._operations.terms()))
         self.keeps_history = is_native(store.name) or isinstance(store, KeepsVersions)
         self._store_sets_dates = not isinstance(store, TransfersFullEntries)
@@ -110,14 +110,14 @@ class BackupRestorer:
         if can_protect(store.name):
             self._prepare_protection(store, backup, protection_keys)
         try:
-            for (room, service), pieces in groupby(backup.read_items(), _get_group_key):
+            for (record_kind, service), items in groupby(backup.read_items(), _get_group_key):
                 for batch in _split_into_batches(
-                    pieces, None if room == "" and isinstance(store, RevisesMany) else _MAX_BATCH_ENTRIES
+                    items, None if record_kind == "" and isinstance(store, RevisesMany) else _MAX_BATCH_ENTRIES
                 ):
-                    if room is None:
+                    if record_kind is None:
                         self._restore_folders(batch)
-                    elif room:
-                        self._restore_records(room, batch)
+                    elif record_kind:
+                        self._restore_records(record_kind, batch)
                     elif service not in (VAULT, PROTECTION) and (service != AUDIT or os.path.isdir(audit_directory())):
                         self._merge(store, service, [each.whole for each in batch if isinstance(each, BackupEntry)])
         finally:
@@ -126,47 +126,47 @@ class BackupRestorer:
 
     def _prepare_protection(self, store: Store, backup: Backup, keys: Sequence[FullEntry]) -> None:
         """Restore the protection keys before any value that needs them, and find the runs to leave out."""
-        own = self._read_keys()
-        if (own.active or own.damaged) and (protected := find_protected_refs(self._operations)):
+        local_keys = self._read_keys()
+        if (local_keys.active or local_keys.damaged) and (protected := find_protected_refs(self._operations)):
             self.skipped_runs = find_exposing_runs(backup.read_items(), protected)
         # a key that `fw protect --rekey` has replaced must not come back with its old passphrase
-        replaced = {f"key-{key_id}" for record in own.active for key_id in record.retired}
+        replaced = {f"key-{key_id}" for record in local_keys.active for key_id in record.retired}
         self._merge(store, PROTECTION, [each for each in keys if each.ref.name not in replaced])
-        self._keys = self._read_keys() if keys else own
-        self.has_other_key = len(self._keys.active) > len(own.active) > 0
+        self._keys = self._read_keys() if keys else local_keys
+        self.has_other_key = len(self._keys.active) > len(local_keys.active) > 0
 
     def _read_keys(self) -> KeyRecords:
         return run(self._operations.administer(Verb.GET_MANY, read_records, PROTECTION))
 
     # --- entries ------------------------------------------------------------------------------
 
-    def _merge(self, store: Store, service: str, given: Sequence[FullEntry]) -> None:
+    def _merge(self, store: Store, service: str, entries: Sequence[FullEntry]) -> None:
         if not can_protect(store.name):
-            given = self._reject_protected(store, given)
-        if not given:
+            entries = self._reject_protected(store, entries)
+        if not entries:
             return
         if not isinstance(store, TransfersFullEntries):
-            self._merge_each(store, service, given)
+            self._merge_each(store, service, entries)
             return
-        names = [each.ref.name for each in given]
+        names = [each.ref.name for each in entries]
         if self._is_dry_run:
 
-            def look(store: Store, terms: Terms) -> Flow[Sequence[FullEntry | None]]:
-                return cast("TransfersFullEntries", store).get_full_entries([each.ref for each in given], terms)
+            def read_current(store: Store, terms: Terms) -> Flow[Sequence[FullEntry | None]]:
+                return cast("TransfersFullEntries", store).get_full_entries([each.ref for each in entries], terms)
 
-            present = run(self._operations.administer(Verb.VERSIONS, look, service, *names))
-            for here, there in zip(present, given, strict=True):
-                self._decide(here, there)
+            present = run(self._operations.administer(Verb.VERSIONS, read_current, service, *names))
+            for current, backed_up in zip(present, entries, strict=True):
+                self._decide(current, backed_up)
             return
 
         def combine(store: Store, terms: Terms) -> Flow[None]:
-            return cast("TransfersFullEntries", store).merge_entries(given, self._decide, terms)
+            return cast("TransfersFullEntries", store).merge_entries(entries, self._decide, terms)
 
         run(self._operations.administer(Verb.RESTORE, combine, service, *names))
 
-    def _reject_protected(self, store: Store, given: Sequence[FullEntry]) -> list[FullEntry]:
+    def _reject_protected(self, store: Store, entries: Sequence[FullEntry]) -> list[FullEntry]:
         """Return what a store without protection can take; the other entries fail."""
-        for each in filter(is_protected_entry, given):
+        for each in filter(is_protected_entry, entries):
             error = AccessDeniedError(
                 f"the secret is protected, which the {store.name} store does not support",
                 hint="restore the backup with `--store vault` too; `fw protect --undo` lets you copy it from there",
@@ -174,77 +174,86 @@ class BackupRestorer:
             self.failed.append(_attach_entry(error, store, each.ref))
         return [
             each._replace(former=[old for old in each.former if not is_protected(old.value)])
-            for each in given
+            for each in entries
             if not is_protected_entry(each)
         ]
 
-    def _decide(self, here: FullEntry | None, there: FullEntry) -> FullEntry | None:
-        fate, made = merge_entry(here, _drop_future_dates(there, self._now))
+    def _decide(self, current: FullEntry | None, backed_up: FullEntry) -> FullEntry | None:
+        outcome, merged = merge_entry(current, _drop_future_dates(backed_up, self._now))
         if (
-            fate is RestoreOutcome.CONFLICT
-            and here is not None
-            and not is_protected_entry(here)
-            and is_reencrypted(there, here)
+            outcome is RestoreOutcome.CONFLICT
+            and current is not None
+            and not is_protected_entry(current)
+            and is_reencrypted(backed_up, current)
         ):
-            assert here.present is not None
-            assert here.present.written is not None
-            older = here.present._replace(written=here.present.written - timedelta(seconds=1))
-            fate, made = merge_entry(here._replace(present=older), there)
-        if fate is RestoreOutcome.REPLACED and not self.keeps_history:
-            fate, made = RestoreOutcome.CONFLICT, None  # the value here would be lost
-        if fate is RestoreOutcome.NEWER and here is not None and _drop_future_dates(here, self._now) is not here:
-            fate = RestoreOutcome.CONFLICT  # a wrong clock has dated the value here
-        if fate is RestoreOutcome.NEWER and self._store_sets_dates and here is not None and is_superseded(here, there):
-            fate = RestoreOutcome.CONFLICT  # the date here may only be that of restoring an earlier backup
-        if fate is RestoreOutcome.CONFLICT and here is not None and is_reencrypted(here, there):
-            fate = RestoreOutcome.NEWER
-        if is_user_entry(there.ref):
-            self.outcomes[there.ref] = fate
-        if made is not None and there.ref.service == PROTECTION:
-            return made._replace(former=())  # a former passphrase would open those
-        like = here if is_protected_entry(here) else made
-        if made is None or like is None or like.present is None or not is_protected_entry(like):
-            return made
-        if here is not None and like is made and here.present is not None:
-            self.newly_protected.append(there.ref)
-        return made if self._is_dry_run else encrypt_entry(made, like.present.value, self._keys)
+            assert current.present is not None
+            assert current.present.written is not None
+            older = current.present._replace(written=current.present.written - timedelta(seconds=1))
+            outcome, merged = merge_entry(current._replace(present=older), backed_up)
+        if outcome is RestoreOutcome.REPLACED and not self.keeps_history:
+            outcome, merged = RestoreOutcome.CONFLICT, None  # the value here would be lost
+        if (
+            outcome is RestoreOutcome.NEWER
+            and current is not None
+            and _drop_future_dates(current, self._now) is not current
+        ):
+            outcome = RestoreOutcome.CONFLICT  # a wrong clock has dated the value here
+        if (
+            outcome is RestoreOutcome.NEWER
+            and self._store_sets_dates
+            and current is not None
+            and is_superseded(current, backed_up)
+        ):
+            outcome = RestoreOutcome.CONFLICT  # the date here may only be that of restoring an earlier backup
+        if outcome is RestoreOutcome.CONFLICT and current is not None and is_reencrypted(current, backed_up):
+            outcome = RestoreOutcome.NEWER
+        if is_user_entry(backed_up.ref):
+            self.outcomes[backed_up.ref] = outcome
+        if merged is not None and backed_up.ref.service == PROTECTION:
+            return merged._replace(former=())  # a former passphrase would open those
+        template = current if is_protected_entry(current) else merged
+        if merged is None or template is None or template.present is None or not is_protected_entry(template):
+            return merged
+        if current is not None and template is merged and current.present is not None:
+            self.newly_protected.append(backed_up.ref)
+        return merged if self._is_dry_run else encrypt_entry(merged, template.present.value, self._keys)
 
-    def _merge_each(self, store: Store, service: str, given: Sequence[FullEntry]) -> None:
+    def _merge_each(self, store: Store, service: str, entries: Sequence[FullEntry]) -> None:
         """Merge entries one by one, for stores without transactions. A failure does not stop the others."""
-        operations, names = self._operations, [each.ref.name for each in given]
+        operations, names = self._operations, [each.ref.name for each in entries]
         infos = {info.name: info for info in run(operations.list(service))}
         found = run(operations.get_readable(service, [name for name in names if name in infos]))
         former = read_previous_versions(operations, store, service, names)
         changes = []
-        for there in given:
-            info, value = infos.get(there.ref.name), found.get(there.ref.name)
-            here = None
+        for backed_up in entries:
+            info, value = infos.get(backed_up.ref.name), found.get(backed_up.ref.name)
+            current = None
             if info is not None:
                 present = None if value is None else Former(value, info.modified or info.created)
-                here = FullEntry(there.ref, present, former.get(info.name, ()), info.created, info.expires)
-            made = self._decide(here, there)
-            if made is not None:
-                changes.append((here, made))
+                current = FullEntry(backed_up.ref, present, former.get(info.name, ()), info.created, info.expires)
+            merged = self._decide(current, backed_up)
+            if merged is not None:
+                changes.append((current, merged))
         if len(changes) > 1 and isinstance(store, RevisesMany):
             with suppress(FactoryWagerError):  # trying each shows which of them cannot be written
                 self._put_many(service, changes)
                 return
-        for here, made in changes:
+        for current, merged in changes:
             try:
-                self._put(store, here, made)
+                self._put(store, current, merged)
             except FactoryWagerError as error:
-                if not isinstance(error, StoreError) and not given[1:]:
+                if not isinstance(error, StoreError) and not entries[1:]:
                     raise
-                self.outcomes.pop(made.ref, None)
-                self.failed.append(_attach_entry(error, store, made.ref))
+                self.outcomes.pop(merged.ref, None)
+                self.failed.append(_attach_entry(error, store, merged.ref))
 
     def _put_many(self, service: str, changes: Sequence[tuple[FullEntry | None, FullEntry]]) -> None:
         """Like `_put`, with one write for each expiry date, for a store that keeps no previous versions."""
         by_expiry: dict[datetime | None, dict[str, Secret]] = {}
-        for here, made in changes:
-            assert made.present is not None
-            if here is None or here.present is None or here.present.value != made.present.value:
-                by_expiry.setdefault(made.expires, {})[made.ref.name] = made.present.value
+        for current, merged in changes:
+            assert merged.present is not None
+            if current is None or current.present is None or current.present.value != merged.present.value:
+                by_expiry.setdefault(merged.expires, {})[merged.ref.name] = merged.present.value
         for expires, values in by_expiry.items():
             if self._is_dry_run:
                 copies = {name: Secret(value.bytes) for name, value in values.items()}
@@ -252,24 +261,28 @@ class BackupRestorer:
             else:
                 run(overwrite_many(self._operations, service, values, Options(expires)))
 
-    def _put(self, store: Store, here: FullEntry | None, made: FullEntry) -> None:
-        assert made.present is not None
-        operations, ref, value = self._operations, made.ref, made.present.value
+    def _put(self, store: Store, current: FullEntry | None, merged: FullEntry) -> None:
+        assert merged.present is not None
+        operations, ref, value = self._operations, merged.ref, merged.present.value
         keeps_expiry = is_native(store.name) or getattr(store, "keeps_expiry", False)
-        options = Options(expires=made.expires if keeps_expiry else None)
-        if here is None or here.present is None or here.present.value != value:
+        options = Options(expires=merged.expires if keeps_expiry else None)
+        if current is None or current.present is None or current.present.value != value:
             if self._is_dry_run:
                 run(operations.set(ref, Secret(value.bytes), options))
             else:
                 run(overwrite(operations, ref, value, options))
-        if is_native(store.name) and not self._is_dry_run and (made.former or (here is not None and here.former)):
+        if (
+            is_native(store.name)
+            and not self._is_dry_run
+            and (merged.former or (current is not None and current.former))
+        ):
 
             def arrange(store: Store, terms: Terms) -> Flow[None]:
-                return cast("HistoryStore", store).arrange(ref, made.former, terms)
+                return cast("HistoryStore", store).arrange(ref, merged.former, terms)
 
             run(operations.administer(Verb.SET, arrange, *ref))
-        written = made.present.written
-        is_new = here is None or made.present is not here.present
+        written = merged.present.written
+        is_new = current is None or merged.present is not current.present
         if is_native(store.name) and not self._is_dry_run and is_new and written is not None and is_user_entry(ref):
 
             def backdate(store: Store, terms: Terms) -> Flow[None]:
@@ -280,13 +293,13 @@ class BackupRestorer:
     # --- what belongs to them -----------------------------------------------------------------
 
     def _restore_records(self, name: str, batch: Sequence[BackupItem]) -> None:
-        room = self._record_stores.setdefault(name, RecordStore(self._operations, name))
-        wholes = [each.whole for each in batch if isinstance(each, BackupEntry)]
-        wholes = [each for each in wholes if get_run_id(each.ref.name) not in self.skipped_runs]
-        if not wholes:
+        record_store = self._record_stores.setdefault(name, RecordStore(self._operations, name))
+        entries = [each.whole for each in batch if isinstance(each, BackupEntry)]
+        entries = [each for each in entries if get_run_id(each.ref.name) not in self.skipped_runs]
+        if not entries:
             return
         try:
-            self.runs[name] += run(room.add(wholes, rehearses=self._is_dry_run))
+            self.runs[name] += run(record_store.add(entries, rehearses=self._is_dry_run))
         except StoreError as error:
             self.failed.append(
                 type(error)(f"could not restore the backup's records of {name}: {error.message}", hint=error.hint)
@@ -306,47 +319,45 @@ class BackupRestorer:
                     change.write()
 
 
-def _drop_future_dates(there: FullEntry, now: datetime) -> FullEntry:
+def _drop_future_dates(entry: FullEntry, now: datetime) -> FullEntry:
     """An entry without dates in the future, from a wrong clock, which would make it newer than any here."""
 
-    def dated(date: datetime | None) -> datetime | None:
+    def unless_future(date: datetime | None) -> datetime | None:
         return None if date is None or date > now else date
 
-    if there.present is None or dated(there.present.written) == there.present.written:
-        return there
-    former = [each._replace(written=each.written and min(each.written, now)) for each in there.former]
-    return there._replace(
-        present=there.present._replace(written=None), former=tuple(former), created=dated(there.created)
+    if entry.present is None or unless_future(entry.present.written) == entry.present.written:
+        return entry
+    former = [each._replace(written=each.written and min(each.written, now)) for each in entry.former]
+    return entry._replace(
+        present=entry.present._replace(written=None), former=tuple(former), created=unless_future(entry.created)
     )
 
 
-def _get_group_key(piece: BackupItem) -> tuple[str | None, str]:
+def _get_group_key(item: BackupItem) -> tuple[str | None, str]:
     """A key for pieces that are restored together: records of one kind, entries of one service, folders."""
-    return (
-        (None, "") if isinstance(piece, BackupFolder) else (piece.room, "" if piece.room else piece.whole.ref.service)
-    )
+    return (None, "") if isinstance(item, BackupFolder) else (item.room, "" if item.room else item.whole.ref.service)
 
 
-def _split_into_batches(pieces: Iterator[BackupItem], most: int | None) -> Iterator[list[BackupItem]]:
+def _split_into_batches(items: Iterator[BackupItem], max_entries: int | None) -> Iterator[list[BackupItem]]:
     batch: list[BackupItem] = []
-    weight = 0
-    for piece in pieces:
-        batch.append(piece)
-        if isinstance(piece, BackupEntry):
-            weight += sum(len(each.value) for each in (*piece.whole.former, piece.whole.present) if each is not None)
-        if len(batch) == most or weight > _MAX_BATCH_BYTES:
+    size = 0
+    for item in items:
+        batch.append(item)
+        if isinstance(item, BackupEntry):
+            size += sum(len(each.value) for each in (*item.whole.former, item.whole.present) if each is not None)
+        if len(batch) == max_entries or size > _MAX_BATCH_BYTES:
             yield batch
-            batch, weight = [], 0
+            batch, size = [], 0
     if batch:
         yield batch
 
 
-def _check_record_format(piece: BackupEntry) -> None:
+def _check_record_format(item: BackupEntry) -> None:
     """Raises:
     UnavailableError: a later version recorded these runs.
     """
-    if piece.room and piece.whole.ref == Ref(ledger.SERVICE, "format") and piece.whole.present is not None:
-        ledger.FORMAT.check_version_record(piece.whole.present.value)
+    if item.room and item.whole.ref == Ref(ledger.SERVICE, "format") and item.whole.present is not None:
+        ledger.FORMAT.check_version_record(item.whole.present.value)
 
 
 def _list_needed_vault_keys() -> set[str]:

@@ -57,12 +57,12 @@ def write_index(name: str, hashes: Iterable[str]) -> None:
         create_atomically(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
 
 
-def prune(folder: str, store: str, keep: int, made: str) -> PruneResult:
+def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
     """Remove this computer's older backups of a store, except the last ones that have a lost entry.
 
     Args:
         keep: how many recent ones stay.
-        made: the name of the one that was just made.
+        newest: the name of the one that was just made.
 
     Raises:
         AccessDeniedError, PlatformError: one cannot be removed.
@@ -71,7 +71,7 @@ def prune(folder: str, store: str, keep: int, made: str) -> PruneResult:
     covered: set[str] = set()
     largest = 0
     removed, spared = [], []
-    for number, name in enumerate(local_backups.list_newest_first(folder, store, made)):
+    for number, name in enumerate(local_backups.list_newest_first(folder, store, newest)):
         path = os.path.join(folder, name)
         try:
             size = os.path.getsize(path)
@@ -101,8 +101,8 @@ def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
     if 2 * len(missing) > len(index):
         return True
     try:
-        made = os.path.getmtime(_locate_index(name))
-        if all(was_deleted(entry.partition("-")[0], made) for entry in missing):
+        indexed_at = os.path.getmtime(_locate_index(name))
+        if all(was_deleted(entry.partition("-")[0], indexed_at) for entry in missing):
             return False
         create_atomically(mark := _locate_mark(name), b"")
         return time.time() - os.path.getmtime(mark) < _GRACE

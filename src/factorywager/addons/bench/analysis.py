@@ -17,40 +17,40 @@ def analyze_results(store: str, results: Mapping[str, Measurement]) -> list[str]
         results: by the key of their case; those of ``library.get`` and ``library.get_many_50`` must be there.
     """
     one, fifty = results["library.get"].median, results["library.get_many_50"].median
-    said = [
+    sentences = [
         f"On the {store} store, reading one secret takes {format_quantity(one)} and reading fifty takes "
         f"{format_quantity(fifty)}. "
         f"The design targets are 0.4 - 1.2 µs and 80 - 180 µs."
     ]
     ping = results.get(PING_KEY)
     if ping is not None:
-        said.append(
+        sentences.append(
             f"The store runs in another process, so no read can be faster than a D-Bus Ping, which takes "
             f"{format_quantity(ping.median)}. One read takes {format_significant(one / ping.median)} times as long, "
             "and a batch of "
             f"fifty {format_significant(fifty / ping.median)} times as long."
         )
     environ = results["environ.get"].median
-    said.append(
+    sentences.append(
         f"The targets match an in-memory lookup: os.environ[…] takes {format_quantity(environ)}. Reading "
         "from the store "
         f"takes {format_significant(one / environ)} times as long."
     )
-    said.append(_describe_cache(results))
+    sentences.append(_describe_cache(results))
     dotenv = results.get("dotenv.parse_50")
     if dotenv is not None:
-        said.append(
+        sentences.append(
             f"Parsing a 50-line .env file takes {format_quantity(dotenv.median)}, but leaves plaintext on "
             "disk. Reading "
             f"fifty secrets from the store takes {format_significant(fifty / dotenv.median)} times as long."
         )
     cold, empty = results.get("library.process"), results.get("python.process")
     if cold is not None and empty is not None:
-        said.append(
+        sentences.append(
             f"In practice, startup time dominates: starting Python, importing this library and reading one secret "
             f"takes {format_quantity(cold.median)}, of which Python itself needs {format_quantity(empty.median)}."
         )
-    return said
+    return sentences
 
 
 def _describe_cache(results: Mapping[str, Measurement]) -> str:

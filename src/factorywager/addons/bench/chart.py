@@ -52,7 +52,7 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
     """
     groups = group_results(results)
     scale = _Scale(value for result in results for value in (result.median, *result.spread))
-    span = _WIDTH - _LEFT - _RIGHT
+    plot_width = _WIDTH - _LEFT - _RIGHT
     top = 74
     bottom = top + sum(_HEAD + _ROW * len(members) for members in groups.values()) + 8
     parts = [
@@ -64,7 +64,7 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
         f'<text class="small" x="12" y="46">{escape(note)}</text>',
     ]
     for tick in scale.ticks:
-        x = _LEFT + span * scale.position(tick)
+        x = _LEFT + plot_width * scale.position(tick)
         parts.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{bottom}"/>')
         parts += [
             f'<text class="small" x="{x:.1f}" y="{y}" text-anchor="middle">{_format_tick(tick)}</text>'
@@ -75,14 +75,14 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
         parts.append(f'<text class="group" x="12" y="{y + 22}">{escape(group)}</text>')
         y += _HEAD
         for result in members:
-            parts += _render_bar(result, y, scale, span)
+            parts += _render_bar(result, y, scale, plot_width)
             y += _ROW
     return "\n".join([*parts, "</svg>", ""])
 
 
-def _render_bar(result: Measurement, y: int, scale: _Scale, span: int) -> list[str]:
+def _render_bar(result: Measurement, y: int, scale: _Scale, plot_width: int) -> list[str]:
     kind = "ours" if is_ours(result) else "peer"
-    length, *spread = (span * scale.position(value) for value in (result.median, *result.spread))
+    length, *spread = (plot_width * scale.position(value) for value in (result.median, *result.spread))
     middle = y + _BAR / 2
     low, high = (_LEFT + at for at in spread)
     return [

@@ -23,11 +23,11 @@ WHO = "python-keyring"
 def main(service: str, size: int) -> None:
     backend = keyring.get_keyring()
     entries = make_entry_names(size)
-    turn = cycle(entries)
+    name_cycle = cycle(entries)
     values = cycle([make_test_value(1), make_test_value(2)])
 
     def get() -> None:
-        if backend.get_password(service, next(turn)) is None:
+        if backend.get_password(service, next(name_cycle)) is None:
             raise CaseError("a test secret is missing")
 
     def fifty() -> None:

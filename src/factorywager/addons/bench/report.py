@@ -56,8 +56,8 @@ def describe_machine() -> dict[str, Any]:
 
 def format_machine_line() -> str:
     """The machine and the date, in one line."""
-    on = describe_machine()
-    return f"{on['processor']}, {on['cores']} cores, {on['system']}, {on['python']}; {time.strftime('%Y-%m-%d')}"
+    machine = describe_machine()
+    return f"{machine['processor']}, {machine['cores']} cores, {machine['system']}, {machine['python']}; {time.strftime('%Y-%m-%d')}"
 
 
 def _read_processor_name() -> str:

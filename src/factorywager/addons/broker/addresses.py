@@ -34,19 +34,19 @@ _NAT64: Final = ip_network("64:ff9b::/96")
 _PUBLIC_NAME: Final = re.compile(r".+\.(?!(?:localhost|localdomain|local|internal|lan|home|corp|arpa)$)[a-z][^.]*")
 
 
-def is_public(text: str, own: Collection[bytes] = ()) -> bool:
+def is_public(text: str, local_addresses: Collection[bytes] = ()) -> bool:
     """Whether an IP address is that of a public server.  One that embeds an IPv4 address is judged by that.
 
     Args:
-        own: this machine's addresses, packed.
+        local_addresses: this machine's addresses, packed.
     """
     address = ip_address(text)
-    if address.packed in own:
+    if address.packed in local_addresses:
         return False
     if isinstance(address, IPv6Address):
         embedded = IPv4Address(address.packed[-4:]) if address in _NAT64 else address.ipv4_mapped or address.sixtofour
         if embedded is not None:
-            return is_public(str(embedded), own)
+            return is_public(str(embedded), local_addresses)
         if address not in _GLOBAL_UNICAST:
             return False
     return not any(address in network for network in _LOCAL)
@@ -69,5 +69,5 @@ async def resolve_public(host: str, port: int, *, has_proxy: bool) -> list[str] 
             raise
         return [] if _PUBLIC_NAME.fullmatch(host.rstrip(".")) else None
     addresses = [*dict.fromkeys(str(each[4][0]) for each in found)]
-    own = list_device_addresses()
-    return addresses if all(is_public(each, own) for each in addresses) else None
+    local_addresses = list_device_addresses()
+    return addresses if all(is_public(each, local_addresses) for each in addresses) else None

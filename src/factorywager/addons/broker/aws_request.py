@@ -67,9 +67,9 @@ class AwsRequest:
         present = _canonicalize_headers(headers)
         names = [name for name in self._names if name in present and name not in _REWRITTEN_HEADERS]
         text = self._build_signed_text(self._request._replace(target=target, headers=headers), names)
-        made = compute_signature(secret.decode("latin-1"), self._scope, self._timestamp, text)
+        signature = compute_signature(secret.decode("latin-1"), self._scope, self._timestamp, text)
         key = present["authorization"].partition("Credential=")[2].partition(f"/{self._scope}")[0]
-        value = format_authorization(key, self._scope, names, made).encode("latin-1")
+        value = format_authorization(key, self._scope, names, signature).encode("latin-1")
         return [(name, value if name.lower() == b"authorization" else old) for name, old in headers]
 
     def _build_signed_text(self, request: ClientRequest, names: Iterable[str]) -> str:

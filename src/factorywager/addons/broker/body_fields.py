@@ -40,12 +40,12 @@ class BodyField(NamedTuple):
 
 def has_fields(headers: Headers) -> bool:
     """Whether a request with these headers has a body that is short enough to be read for its fields."""
-    named = {name.lower(): value for name, value in headers}
-    length = named.get(b"content-length", b"")
+    by_name = {name.lower(): value for name, value in headers}
+    length = by_name.get(b"content-length", b"")
     return (
         length.isdigit()
         and 0 < int(length) <= _MAX_BODY_BYTES
-        and b"content-encoding" not in named
+        and b"content-encoding" not in by_name
         and (_get_content_type(headers) == _FORM or _JSON.fullmatch(_get_content_type(headers)) is not None)
     )
 

@@ -108,14 +108,14 @@ class BrokeredRun:
             for text in self._sandbox.plan_mounts(project, words):
                 warn_once(self._session.output, text)
         kept = [name for name in names if not declarations[name].reaches("run")]
-        if wrong := [name for name in kept if name in self.given]:
+        if conflicting := [name for name in kept if name in self.given]:
             raise ArgumentValueError(
-                f'cannot pass the real value of {wrong[0]}: it is declared with `deliver = "broker"`',
-                hint=f"remove {wrong[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
+                f'cannot pass the real value of {conflicting[0]}: it is declared with `deliver = "broker"`',
+                hint=f"remove {conflicting[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
             )
-        given = [name for name in names if name in self.given or not (declarations[name].secret or name in kept)]
-        self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in given}
-        admitted = {*given, *self._placeholders}
+        revealed = [name for name in names if name in self.given or not (declarations[name].secret or name in kept)]
+        self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in revealed}
+        admitted = {*revealed, *self._placeholders}
         self._without_rule = [name for name in names if name not in admitted]
         return [name for name in names if name in admitted]
 
@@ -144,9 +144,9 @@ class BrokeredRun:
                 value = bytes(view)
             outcome.value.wipe()
         self._values[name] = value
-        stand_in = self._placeholders[name] or _make_placeholder(outcome.declaration, value)
-        self._placeholders[name] = stand_in
-        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(stand_in), problem=None)
+        placeholder = self._placeholders[name] or _make_placeholder(outcome.declaration, value)
+        self._placeholders[name] = placeholder
+        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(placeholder), problem=None)
 
     def route_environment(
         self, program: str, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
@@ -165,7 +165,7 @@ class BrokeredRun:
 
         prepared = self._replace_copies(prepared, parent)
         environment = dict(prepared.environment)
-        given = {*map(encode_name, self.given)}
+        revealed = {*map(encode_name, self.given)}
         assert self._project is not None
         declarations = self._project.manifest.declarations
         known = {*environment, *map(encode_name, declarations)}  # the value of a declaration may be in a file
@@ -175,13 +175,13 @@ class BrokeredRun:
             raise ArgumentValueError(f"unknown variable in --give: {unknown[0]}", hint=hint)
         left = [*map(encode_name, self._without_rule), *prepared.left]
         for name, value in prepared.written.items():
-            if name not in given and looks_secret(name, value):
+            if name not in revealed and looks_secret(name, value):
                 left.append(name)
                 environment.pop(name, None)
         suspects = [
             name
             for name, value in environment.items()
-            if value == parent.get(name) and name not in given and looks_secret(name, value)
+            if value == parent.get(name) and name not in revealed and looks_secret(name, value)
         ]
         tls_variables = select_tls_variables({**parent, **prepared.environment})
         document = {**self._build_broker_config(program), "tls_variables": tls_variables}
@@ -203,18 +203,22 @@ class BrokeredRun:
                 f"{program} can read real secrets from {path}; stop the `fw env-file` that serves it"
                 for path in find_unguarded_files([get_current_directory(), self._project.root])
             ]
-        for variable, stand_in in self._placeholders.items():
+        for variable, placeholder in self._placeholders.items():
             if url := rewrite_database_url(
-                self._values.get(variable), stand_in, answer.proxy, tls_variables, answer.file
+                self._values.get(variable), placeholder, answer.proxy, tls_variables, answer.file
             ):
                 # its reference has the placeholder too, and may be the only variable that does
-                environment |= {name: url.encode() for name, value in environment.items() if value == stand_in.encode()}
+                environment |= {
+                    name: url.encode() for name, value in environment.items() if value == placeholder.encode()
+                }
         if not self._has_reported:
             self._has_reported = True
             inherited = [name for name in suspects if environment[name] == parent[name]]
             self._report(program, _decode_names(left), _decode_names(inherited), warnings)
-        held = {*environment.values()}
-        secret = {name: value for name, value in prepared.secret.items() if name in environment or value in held}
+        current_values = {*environment.values()}
+        secret = {
+            name: value for name, value in prepared.secret.items() if name in environment or value in current_values
+        }
         self._add_recovery(environment, prepared, parent)
         return prepared._replace(environment=environment, secret=secret)
 
@@ -226,7 +230,9 @@ class BrokeredRun:
             name: parent[name] for name in parent.keys() - kept if prepared.environment.get(name) == parent[name]
         }
         marks = {
-            real: stand_in.encode() for name, stand_in in self._placeholders.items() if (real := self._values.get(name))
+            real: placeholder.encode()
+            for name, placeholder in self._placeholders.items()
+            if (real := self._values.get(name))
         }
         return prepared._replace(environment=prepared.environment | replace_copies(passed_on, marks))
 
@@ -238,7 +244,7 @@ class BrokeredRun:
 
         assert self._project is not None
         declared = self._project.manifest.declarations
-        marks = [stand_in.encode() for stand_in in self._placeholders.values()]
+        marks = [placeholder.encode() for placeholder in self._placeholders.values()]
         settings = {encode_name(name) for name, each in declared.items() if not each.secret} - prepared.secret.keys()
         public = {
             name: value
@@ -246,8 +252,8 @@ class BrokeredRun:
             if value != prepared.environment.get(name) or value in marks or name in settings
         }
         others = [name for name, value in environment.items() if value != parent.get(name)]
-        given = [name for name in map(encode_name, self.given) if name in environment]
-        environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *given])
+        revealed = [name for name in map(encode_name, self.given) if name in environment]
+        environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *revealed])
 
     def wrap_in_sandbox(self, program: Program, files: Sequence[bytes]) -> Program:
         """Return the program wrapped in the sandbox, if there is one; its only way out is the broker.
@@ -288,8 +294,8 @@ class BrokeredRun:
         options = self._options
         return {
             "credentials": {
-                name: (stand_in, None if (value := self._values.get(name)) is None else value.decode("latin-1"))
-                for name, stand_in in self._placeholders.items()
+                name: (placeholder, None if (value := self._values.get(name)) is None else value.decode("latin-1"))
+                for name, placeholder in self._placeholders.items()
             },
             "contained": options.contain,
             "callers_first": not options.no_inherit,

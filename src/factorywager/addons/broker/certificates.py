@@ -46,14 +46,14 @@ class CertificateAuthority:
         name = f"FactoryWager's broker {secrets.token_hex(4)}"
         self._name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         self._id = x509.SubjectKeyIdentifier.from_public_key(self._key.public_key())
-        own = (
+        ca_certificate = (
             self._start_certificate(self._name, self._key.public_key())
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_build_key_usage(signs_certificates=True), critical=True)
             .add_extension(self._id, critical=False)
             .sign(self._key, hashes.SHA256())
         )
-        self.pem = own.public_bytes(_PEM).decode()
+        self.pem = ca_certificate.public_bytes(_PEM).decode()
         self._contexts: dict[str, ssl.SSLContext] = {}
 
     def context(self, host: str) -> ssl.SSLContext:
@@ -67,8 +67,8 @@ class CertificateAuthority:
 
     def _create_context(self, host: str) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        key, sealed, password = self._server_key
-        with _temporary_file(self._issue_certificate(host, key) + self.pem.encode() + sealed) as path:
+        key, encrypted_key, password = self._server_key
+        with _temporary_file(self._issue_certificate(host, key) + self.pem.encode() + encrypted_key) as path:
             context.load_cert_chain(path, password=password)
         context.set_alpn_protocols(["http/1.1", "h2"])  # the first one that the client knows
         context.options |= ssl.OP_NO_RENEGOTIATION
@@ -78,13 +78,13 @@ class CertificateAuthority:
     def _server_key(self) -> tuple[ec.EllipticCurvePublicKey, bytes, bytes]:
         """The public key of all servers, the private one as an encrypted PEM, and its password."""
         key, password = ec.generate_private_key(ec.SECP256R1()), secrets.token_hex(32).encode()
-        sealed = key.private_bytes(
+        encrypted_key = key.private_bytes(
             _PEM,
             # derives the key in no time; a random password of 256 bits needs no more
             serialization.PrivateFormat.TraditionalOpenSSL,
             serialization.BestAvailableEncryption(password),
         )
-        return key.public_key(), sealed, password
+        return key.public_key(), encrypted_key, password
 
     def _issue_certificate(self, host: str, key: ec.EllipticCurvePublicKey) -> bytes:
         # node-postgres checks a certificate for an IP address against "localhost".
@@ -93,7 +93,7 @@ class CertificateAuthority:
             if host == "127.0.0.1"
             else [_build_general_name(host)]
         )
-        made = (
+        certificate = (
             self._start_certificate(x509.Name([]), key)
             .add_extension(x509.SubjectAlternativeName(names), critical=True)  # RFC 5280, 4.2.1.6: no subject
             .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
@@ -102,7 +102,7 @@ class CertificateAuthority:
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(self._id), critical=False)
         )
-        return made.sign(self._key, hashes.SHA256()).public_bytes(_PEM)
+        return certificate.sign(self._key, hashes.SHA256()).public_bytes(_PEM)
 
     def _start_certificate(self, subject: x509.Name, key: ec.EllipticCurvePublicKey) -> x509.CertificateBuilder:
         now = datetime.datetime.now(datetime.UTC)

@@ -29,29 +29,29 @@ class _PassThroughErrors(HTTPErrorProcessor):
 
 
 def main() -> None:
-    asked = json.load(sys.stdin)
-    marks = {name: os.environ[name] for name in asked["names"] if name in os.environ}
+    spec = json.load(sys.stdin)
+    marks = {name: os.environ[name] for name in spec["names"] if name in os.environ}
 
     def filled(text: str) -> str:
         return VARIABLE_PATTERN.sub(lambda found: marks.get(found[1] or found[2], found[0]), text)
 
     try:
-        headers = {name: filled(text) for name, text in asked["headers"].items()}
-        body = None if asked["body"] is None else asked["body"].encode()
-        request = Request(filled(asked["url"]), body, headers, method=asked["method"])  # noqa: S310 - it is https
+        headers = {name: filled(text) for name, text in spec["headers"].items()}
+        body = None if spec["body"] is None else spec["body"].encode()
+        request = Request(filled(spec["url"]), body, headers, method=spec["method"])  # noqa: S310 - it is https
         answer = build_opener(_PassThroughErrors).open(request)
     except (OSError, ValueError, HTTPException) as error:
         _write(json.dumps({"error": str(error)}).encode() + b"\n")
         return
     _write(json.dumps({"status": answer.status, "headers": dict(answer.headers.items())}).encode() + b"\n")
-    room = _MAX_RESPONSE_BYTES
+    remaining = _MAX_RESPONSE_BYTES
     try:
-        while room > 0 and (chunk := answer.read1(room)):
+        while remaining > 0 and (chunk := answer.read1(remaining)):
             _write(chunk)
-            room -= len(chunk)
+            remaining -= len(chunk)
     except (OSError, HTTPException):
         sys.exit(1)
-    sys.exit(1 if room > 0 and answer.length else 0)  # the connection was closed before Content-Length was reached
+    sys.exit(1 if remaining > 0 and answer.length else 0)  # the connection was closed before Content-Length was reached
 
 
 def _write(data: bytes) -> None:

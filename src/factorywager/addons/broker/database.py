@@ -50,11 +50,11 @@ def parse_database_url(value: bytes | None) -> DatabaseTarget | None:
     scheme = SCHEME.match(text)
     if scheme is None or scheme["jdbc"] or find_userinfo(text) is None:
         return None
-    for engine, schemes, usual in _ENGINES:
+    for engine, schemes, default_port in _ENGINES:
         if schemes.fullmatch(scheme["name"]):
             try:
                 url = urlsplit(strip_login(text))
-                host, port = url.hostname or "", url.port or usual
+                host, port = url.hostname or "", url.port or default_port
             except ValueError:
                 return None
             return DatabaseTarget(engine, host, port, parse_login(text), url) if host and "," not in host else None

@@ -36,7 +36,7 @@ class DirectConnections:
             refresh: brings the policy up to date.
         """
         sockets, loop = self._sockets, asyncio.get_running_loop()
-        serving: set[socket.socket] = set()
+        served: set[socket.socket] = set()
         hosts: Sequence[str] | None = None
         try:
             async with asyncio.TaskGroup() as group:
@@ -48,8 +48,8 @@ class DirectConnections:
                     if hosts != policy.list_hosts():
                         hosts = policy.list_hosts()
                         policy.report_closed_ports(sockets.open_ports(list_loopback_ports(hosts)))
-                        for listener in {*sockets.list_open()} - serving:
-                            serving.add(listener)
+                        for listener in {*sockets.list_open()} - served:
+                            served.add(listener)
                             group.create_task(accept_clients(listener, self._accept))
                     await asyncio.sleep(_POLL_INTERVAL)
                     await refresh()

@@ -66,12 +66,12 @@ def collect_ca_bundle(environment: Mapping[str, str]) -> CaBundle:
 
     found: dict[bytes, None] = {}
     warnings = []
-    named: dict[str, list[str]] = {}
+    variables_by_path: dict[str, list[str]] = {}
     for variable in _CA_VARIABLES:
         if path := environment.get(variable):
-            named.setdefault(path, []).append(variable)
+            variables_by_path.setdefault(path, []).append(variable)
     paths = []
-    for path, variables in named.items():
+    for path, variables in variables_by_path.items():
         certificates = _read_certificates(path)
         if certificates:
             paths.append(path)

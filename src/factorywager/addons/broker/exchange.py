@@ -95,24 +95,24 @@ def admit_request(request: ClientRequest, credentials: Iterable[BrokerCredential
     """
     names = {name.lower() for name, _ in request.headers}
     # A body in chunks has no other length, and servers could choose the wrong one (RFC 9112, 6.1).
-    left_out = _PROXY_HEADERS | {b"content-length"} if b"transfer-encoding" in names else _PROXY_HEADERS
-    headers = [each for each in request.headers if each[0].lower() not in left_out]
-    named = [value.decode("latin-1").lower() for name, value in headers if name.lower() == b"host"]
-    if not named:  # HTTP/1.0
+    excluded = _PROXY_HEADERS | {b"content-length"} if b"transfer-encoding" in names else _PROXY_HEADERS
+    headers = [each for each in request.headers if each[0].lower() not in excluded]
+    host_headers = [value.decode("latin-1").lower() for name, value in headers if name.lower() == b"host"]
+    if not host_headers:  # HTTP/1.0
         headers.insert(0, (b"Host", request.server.encode()))
-    elif named not in ([request.host], [f"{request.host}:{request.port}"]):
+    elif host_headers not in ([request.host], [f"{request.host}:{request.port}"]):
         raise Rejection(421, f"the request's host does not match this connection, which is to {request.server}")
-    filling = _RequestFiller(request, credentials)
-    target = filling.fill_target()
-    filled: Headers = [filling.fill_header(*each) for each in headers]
-    body = filling.fill_body()
-    if filling.signer is not None:
-        filled = filling.sign_headers(target, filled)
+    filler = _RequestFiller(request, credentials)
+    target = filler.fill_target()
+    filled: Headers = [filler.fill_header(*each) for each in headers]
+    body = filler.fill_body()
+    if filler.signer is not None:
+        filled = filler.sign_headers(target, filled)
     elif len(body) != len(request.body):
         length = str(len(body)).encode()
         filled = [(name, length if name.lower() == b"content-length" else value) for name, value in filled]
     return AdmittedRequest(
-        target, filled, list(filling.used.values()), filling.encoded, filling.signer, body, filling.rules
+        target, filled, list(filler.used.values()), filler.encoded, filler.signer, body, filler.rules
     )
 
 

@@ -56,16 +56,16 @@ class HttpPeer:
             self.http.receive_data(data)
         return event
 
-    async def read_body(self, most: int) -> list[h11.Event]:
+    async def read_body(self, limit: int) -> list[h11.Event]:
         """Read events until the body ends or exceeds the size limit."""
         if self.http.they_are_waiting_for_100_continue:
             await self.send(h11.InformationalResponse(status_code=100, headers=[]))
         events: list[h11.Event] = []
-        while most >= 0 and not (events and isinstance(events[-1], h11.EndOfMessage)):
+        while limit >= 0 and not (events and isinstance(events[-1], h11.EndOfMessage)):
             event = await self.read_event()
             assert isinstance(event, h11.Event)
             events.append(event)
-            most -= len(event.data) if isinstance(event, h11.Data) else 0
+            limit -= len(event.data) if isinstance(event, h11.Data) else 0
         return events
 
     async def send(self, *events: h11.Event) -> None:
@@ -124,21 +124,21 @@ class Forwarder:
     async def forward(self, request: ClientRequest) -> bool:
         """Forward a request whose headers have been read. Returns whether another request may follow."""
         client, values = self._client, self._values
-        request, ahead = await self._read_ahead(request)
+        request, buffered = await self._read_ahead(request)
         try:
             head = self._admit_unchanged(request) if values is None else await values.admit(request)
             server, is_new = await self._get_connection(request.host, request.port)
-        except Rejection as refusal:
-            return await self.reject(refusal, request)
+        except Rejection as rejection:
+            return await self.reject(rejection, request)
         if head.body != request.body:
-            ahead = [h11.Data(data=head.body), h11.EndOfMessage()]
+            buffered = [h11.Data(data=head.body), h11.EndOfMessage()]
         repeatable = {} if values is None else values.get_replacements(request, head)
         restorer = ResponseMasker(repeatable) if repeatable else None
         headers = [*_disable_compression(head.headers)] if restorer else [*head.headers]
-        ahead = ahead or [client.http.next_event()]
-        body = ahead[0]
+        buffered = buffered or [client.http.next_event()]
+        body = buffered[0]
         begin = server.http.send(h11.Request(method=request.method, target=head.target, headers=headers))
-        sending = None
+        send_task = None
         if isinstance(body, h11.EndOfMessage):
             begin += server.http.send(body)
         with suppress(ConnectionResetError):  # its answer, or its end, is read below
@@ -148,12 +148,12 @@ class Forwarder:
         if isinstance(body, h11.EndOfMessage):
             client.stream.set_eof_callback(server.stream.close)
         else:
-            sending = asyncio.create_task(self._forward_body(ahead, server))
+            send_task = asyncio.create_task(self._forward_body(buffered, server))
         try:
             try:
                 await self._forward_response(server, request, head, restorer)
             except h11.RemoteProtocolError:
-                return await self._report_missing_response(server, request, sending, is_new=is_new)
+                return await self._report_missing_response(server, request, send_task, is_new=is_new)
             finally:
                 client.stream.set_eof_callback(None)
             if client.http.our_state is h11.SWITCHED_PROTOCOL:
@@ -161,10 +161,10 @@ class Forwarder:
                 await server.stream.write(client.http.trailing_data[0])
                 await tunnel(client.stream, server.stream)
                 return False
-            return await self._finish_request(sending)
+            return await self._finish_request(send_task)
         finally:
-            if sending is not None:
-                sending.cancel()
+            if send_task is not None:
+                send_task.cancel()
 
     def _admit_unchanged(self, request: ClientRequest) -> AdmittedRequest:
         return admit_request(request, ())
@@ -177,21 +177,21 @@ class Forwarder:
         if self._values is None:
             return request, []
         if needs_digest(request):
-            ahead = await self._client.read_body(_MAX_SIGNED_BODY)
-            if isinstance(ahead[-1], h11.EndOfMessage):
-                request = request._replace(digest=_hash_body(ahead))
-            return request, [*ahead]
+            buffered = await self._client.read_body(_MAX_SIGNED_BODY)
+            if isinstance(buffered[-1], h11.EndOfMessage):
+                request = request._replace(digest=_hash_body(buffered))
+            return request, [*buffered]
         if has_fields(request.headers):
-            ahead = await self._client.read_body(_MAX_SIGNED_BODY)
-            body = b"".join(each.data for each in ahead if isinstance(each, h11.Data))
-            return request._replace(body=body), [*ahead]
+            buffered = await self._client.read_body(_MAX_SIGNED_BODY)
+            body = b"".join(each.data for each in buffered if isinstance(each, h11.Data))
+            return request._replace(body=body), [*buffered]
         return request, []
 
     async def reject(
         self,
-        refusal: Rejection,
+        rejection: Rejection,
         request: ClientRequest | None = None,
-        sending: asyncio.Task[None] | None = None,
+        send_task: asyncio.Task[None] | None = None,
         *,
         is_last: bool = False,
     ) -> bool:
@@ -199,28 +199,28 @@ class Forwarder:
 
         Args:
             request: ``None`` if it could not be read.
-            sending: the work on its body, if that has begun.
+            send_task: the work on its body, if that has begun.
             is_last: whether to close the connection after it.
         """
         client = self._client
-        headers, text = refusal.build_response(
+        headers, text = rejection.build_response(
             dict(_lowercase_names(request.headers)).get(b"accept", b"") if request else b""
         )
-        if client.http.their_state is h11.SEND_BODY and sending is None:
+        if client.http.their_state is h11.SEND_BODY and send_task is None:
             body = client.http.next_event()
             if not isinstance(body, h11.EndOfMessage):
-                sending = asyncio.create_task(self._forward_body([body], None))
-        if sending is not None or is_last:
+                send_task = asyncio.create_task(self._forward_body([body], None))
+        if send_task is not None or is_last:
             headers.append((b"Connection", b"close"))
-        answer: list[h11.Event] = [h11.Response(status_code=refusal.status, headers=headers, reason=refusal.reason)]
+        answer: list[h11.Event] = [h11.Response(status_code=rejection.status, headers=headers, reason=rejection.reason)]
         if request is None or request.method != "HEAD":
             answer.append(h11.Data(data=text))
         try:
             await client.send(*answer, h11.EndOfMessage())
-            return await self._finish_request(sending)
+            return await self._finish_request(send_task)
         finally:
-            if sending is not None:
-                sending.cancel()
+            if send_task is not None:
+                send_task.cancel()
 
     async def _get_connection(self, host: str, port: int) -> tuple[HttpPeer, bool]:
         """The connection to a server, and whether it is a new one."""
@@ -231,15 +231,15 @@ class Forwarder:
         self._address = host, port
         return self._server, True
 
-    async def _forward_body(self, ahead: Iterable[Event], server: HttpPeer | None) -> None:
+    async def _forward_body(self, buffered: Iterable[Event], server: HttpPeer | None) -> None:
         """Forward a request's body.
 
         It is read to its end even if no server takes it: many clients read an answer only after their last byte.
 
         Args:
-            ahead: its first events.
+            buffered: its first events.
         """
-        client, events = self._client, iter(ahead)
+        client, events = self._client, iter(buffered)
         event = next(events)
         try:
             while not isinstance(event, h11.EndOfMessage):
@@ -315,7 +315,7 @@ class Forwarder:
         return [(name, restorer.mask(value) if restorer else value) for name, value in event.headers.raw_items()]
 
     async def _report_missing_response(
-        self, server: HttpPeer, request: ClientRequest, sending: asyncio.Task[None] | None, *, is_new: bool
+        self, server: HttpPeer, request: ClientRequest, send_task: asyncio.Task[None] | None, *, is_new: bool
     ) -> bool:
         """Tell the client that the answer is missing, or not complete, as it would be told without a broker."""
         has_ended = server.http.trailing_data == (b"", True)
@@ -326,25 +326,25 @@ class Forwarder:
         fault = "closed the connection without a response" if has_ended else "sent an invalid HTTP response"
         if server.stream.alert:  # such as a client certificate, which the broker has not
             fault = f"closed the connection: {server.stream.alert}"
-        return await self.reject(Rejection(502, f"{request.host} {fault}"), request, sending)
+        return await self.reject(Rejection(502, f"{request.host} {fault}"), request, send_task)
 
-    async def _finish_request(self, sending: asyncio.Task[None] | None) -> bool:
+    async def _finish_request(self, send_task: asyncio.Task[None] | None) -> bool:
         """Wait for the rest of the request body while data arrives. Returns whether another request may follow."""
         client, arrived = self._client, -1
-        while sending is not None and not sending.done() and client.stream.bytes_received > arrived:
+        while send_task is not None and not send_task.done() and client.stream.bytes_received > arrived:
             arrived = client.stream.bytes_received
-            await asyncio.wait({sending}, timeout=_DRAIN_TIMEOUT)
+            await asyncio.wait({send_task}, timeout=_DRAIN_TIMEOUT)
         if self._server is not None and not self._server.start_next_request():
             self.close()
         return client.start_next_request()
 
 
 def _hash_body(events: Iterable[Event]) -> str:
-    made = sha256()
+    digest = sha256()
     for event in events:
         if isinstance(event, h11.Data):
-            made.update(event.data)
-    return made.hexdigest()
+            digest.update(event.data)
+    return digest.hexdigest()
 
 
 def _lowercase_names(headers: Headers) -> Headers:

@@ -71,9 +71,9 @@ def format_host_command(server: str) -> str:
     return "" if host.startswith("*.") and "." not in host[2:] else format_rule_command("--host", server)
 
 
-def list_allowed_hosts(manifest: Manifest, handed: Mapping[str, Any]) -> list[str]:
+def list_allowed_hosts(manifest: Manifest, handover: Mapping[str, Any]) -> list[str]:
     """The project's ``hosts``, and the ``extra_hosts`` of the document that `run` hands to the broker."""
-    return [*manifest.agents.get("hosts", ()), *handed.get("extra_hosts", ())]
+    return [*manifest.agents.get("hosts", ()), *handover.get("extra_hosts", ())]
 
 
 def is_listed(hosts: Iterable[str], host: str, port: int) -> bool:

@@ -83,8 +83,8 @@ class Http2Forwarder:
             return
         try:
             self._server = Http2Peer(await routes.connect(self._host, self._port, protocol="h2"))
-        except Rejection as refusal:
-            await self._reject_first(refusal)
+        except Rejection as rejection:
+            await self._reject_first(rejection)
             return
         self._server.put(_PREFACE)
         tasks = {
@@ -102,10 +102,10 @@ class Http2Forwarder:
                 task.cancel()
             self._server.stream.close()
 
-    async def reject_connection(self, refusal: Rejection) -> None:
+    async def reject_connection(self, rejection: Rejection) -> None:
         """Answer the first request with a rejection, without connecting to the server."""
         if await self._client.read_preface(_PREFACE):
-            await self._reject_first(refusal)
+            await self._reject_first(rejection)
 
     async def _relay(
         self, source: Http2Peer, target: Http2Peer, work: Callable[[ReceivedFrame], Awaitable[None]]
@@ -164,10 +164,10 @@ class Http2Forwarder:
         try:
             request = _parse_request(fields, self._host, self._port)
             head = await self._values.admit(request)
-        except Rejection as refusal:
+        except Rejection as rejection:
             await self._greeted.wait()
             self._rejected.add(stream)
-            self._reject(stream, refusal, fields)
+            self._reject(stream, rejection, fields)
             return
         repeatable = self._values.get_replacements(request, head)
         restorer = None
@@ -236,39 +236,44 @@ class Http2Forwarder:
 
     # Refusals
 
-    def _reject(self, stream: int, refusal: Rejection, fields: Headers) -> None:
+    def _reject(self, stream: int, rejection: Rejection, fields: Headers) -> None:
         """Respond to a request instead of the server."""
         if _is_grpc(fields):
-            status = _PERMISSION_DENIED if refusal.status < 500 else _UNAVAILABLE
-            said = quote(refusal.text, safe=_GRPC_MESSAGE_SAFE).encode()
-            answer = [(b":status", b"200"), (b"content-type", _GRPC), (b"grpc-status", status), (b"grpc-message", said)]
+            status = _PERMISSION_DENIED if rejection.status < 500 else _UNAVAILABLE
+            message = quote(rejection.text, safe=_GRPC_MESSAGE_SAFE).encode()
+            answer = [
+                (b":status", b"200"),
+                (b"content-type", _GRPC),
+                (b"grpc-status", status),
+                (b"grpc-message", message),
+            ]
             self._client.put_headers(stream, answer, ends=True)
             return
-        headers, text = refusal.build_response(dict(fields).get(b"accept", b""))
+        headers, text = rejection.build_response(dict(fields).get(b"accept", b""))
         has_body = (b":method", b"HEAD") not in fields
-        answer = [(b":status", str(refusal.status).encode()), *((name.lower(), value) for name, value in headers)]
+        answer = [(b":status", str(rejection.status).encode()), *((name.lower(), value) for name, value in headers)]
         self._client.put_headers(stream, answer, ends=not has_body)
         if has_body:
             self._client.put(DataFrame(stream, text, flags=["END_STREAM"]))
             self._uncounted += len(text)
 
-    async def _reject_first(self, refusal: Rejection) -> None:
+    async def _reject_first(self, rejection: Rejection) -> None:
         """Reject one request because the server is unreachable. The next request opens a new connection."""
         client = self._client
         client.put(SettingsFrame(0))
         with suppress(TimeoutError, ConnectionResetError, HyperframeError, HPACKError):
-            async with asyncio.timeout(None) as patience:
+            async with asyncio.timeout(None) as timeout:
                 await client.flush()
                 async for frames in client.read_frames():
                     for frame, _ in frames:
                         if isinstance(frame, SettingsFrame) and "ACK" not in frame.flags:
                             client.put(SettingsFrame(0, flags=["ACK"]))
-                        elif isinstance(frame, HeadersFrame) and patience.when() is None:
-                            self._reject(frame.stream_id, refusal, client.decode_headers(frame))
+                        elif isinstance(frame, HeadersFrame) and timeout.when() is None:
+                            self._reject(frame.stream_id, rejection, client.decode_headers(frame))
                             client.put(GoAwayFrame(0, last_stream_id=frame.stream_id))
-                            patience.reschedule(asyncio.get_running_loop().time() + _DRAIN_TIMEOUT)
+                            timeout.reschedule(asyncio.get_running_loop().time() + _DRAIN_TIMEOUT)
                     await client.flush()
-                    if patience.when() is not None:
+                    if timeout.when() is not None:
                         client.stream.end()
 
 
@@ -282,15 +287,15 @@ def _parse_request(fields: Headers, host: str, port: int) -> ClientRequest:
     Raises:
         Refusal: it lacks a part.
     """
-    named = dict(each for each in fields if each[0].startswith(b":"))
-    target = named.get(b":path", b"")
-    if b":method" not in named or not _TARGET.fullmatch(target):
+    pseudo_headers = dict(each for each in fields if each[0].startswith(b":"))
+    target = pseudo_headers.get(b":path", b"")
+    if b":method" not in pseudo_headers or not _TARGET.fullmatch(target):
         raise Rejection(400, "invalid HTTP/2 request")
     headers = [each for each in fields if not each[0].startswith(b":")]
-    if b":authority" in named:  # a header of the same name has to say the same
-        of_server = (b"host", named[b":authority"])
+    if b":authority" in pseudo_headers:  # a header of the same name has to say the same
+        of_server = (b"host", pseudo_headers[b":authority"])
         headers = [of_server, *(each for each in headers if each != of_server)]
-    return ClientRequest(named[b":method"].decode("latin-1"), target.decode(), headers, host, port)
+    return ClientRequest(pseudo_headers[b":method"].decode("latin-1"), target.decode(), headers, host, port)
 
 
 def _build_request_fields(

@@ -59,13 +59,13 @@ class CredentialInjector:
         """
         try:
             return check(self._list_credentials())
-        except Rejection as refusal:
-            if not refusal.name:
+        except Rejection as rejection:
+            if not rejection.name:
                 raise
         try:
             return check(await self._reload())
-        except Rejection as refusal:
-            self._record("refused", refusal.name, refusal.request)
+        except Rejection as rejection:
+            self._record("refused", rejection.name, rejection.request)
             raise
 
     def get_replacements(self, request: ClientRequest, head: AdmittedRequest) -> Mapping[bytes, bytes]:

@@ -36,8 +36,8 @@ class HelperLogins:
             Refusal: this is none.
         """
         try:
-            said = json.loads(text)
-            name, server, value = str(said["name"]), str(said["server"]), said["value"].encode("latin-1")
+            fields = json.loads(text)
+            name, server, value = str(fields["name"]), str(fields["server"]), fields["value"].encode("latin-1")
             rule = parse_host(server)
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             reason = f": {server} {error}" if isinstance(error, InvalidValueError) else ""

@@ -35,12 +35,14 @@ def send_messages(protocol: int, messages: Sequence[tuple[int, int, bytes]]) -> 
     if sys.platform != "linux":
         raise NotImplementedError
     replies = []
-    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as link:
-        link.settimeout(_TIMEOUT)
-        link.send(b"".join(_HEADER.pack(16 + len(data), kind, flags, 0, 0) + data for kind, flags, data in messages))
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as connection:
+        connection.settimeout(_TIMEOUT)
+        connection.send(
+            b"".join(_HEADER.pack(16 + len(data), kind, flags, 0, 0) + data for kind, flags, data in messages)
+        )
         pending = sum(flags != REQUEST for _, flags, _ in messages)
         while pending > 0:
-            for kind, data in _split_records(link.recv(1 << 16), _HEADER):
+            for kind, data in _split_records(connection.recv(1 << 16), _HEADER):
                 if kind not in (_ERROR, _DONE):
                     replies.append(data)
                 elif error := -struct.unpack_from("i", data)[0]:

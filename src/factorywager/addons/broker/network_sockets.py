@@ -52,12 +52,12 @@ class NetworkSockets:
         return cls([create_memory_file("report"), *(each.detach() for each in (proxy, direct, names, *spare))])
 
     @classmethod
-    def receive(cls, link: socket.socket) -> NetworkSockets:
+    def receive(cls, channel: socket.socket) -> NetworkSockets:
         """Take them from `PrivateNetwork.link`, and close that."""
         if sys.platform == "win32":
             raise NotImplementedError
-        with link:
-            return cls(socket.recv_fds(link, 1, MAX_DESCRIPTORS)[1])
+        with channel:
+            return cls(socket.recv_fds(channel, 1, MAX_DESCRIPTORS)[1])
 
     @property
     def is_redirected(self) -> bool:

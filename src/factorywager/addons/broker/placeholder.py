@@ -38,14 +38,14 @@ def make_placeholder(
         issuer: who issues it, as the manifest names the type.
     """
     shown = (value or example or "").strip()
-    if made := imitate_structure(shown):
-        return made
+    if imitation := imitate_structure(shown):
+        return imitation
     for sample in filter(None, (example, value)):
         token = identify_token(sample)
         if token is not None and token not in GENERAL and re.fullmatch(token.pattern, sample):
             return _imitate_token(token.pattern, sample)
-    if made := imitate_key(shown):
-        return made
+    if imitation := imitate_key(shown):
+        return imitation
     if example and _EXAMPLE.fullmatch(example):
         return example[:-_RANDOM_LENGTH] + token_hex(_RANDOM_LENGTH // 2)
     for token in TOKENS:
@@ -86,9 +86,9 @@ def _generate_match(pattern: str) -> tuple[str, int]:
         if mark is None and piece["least"]:
             mark = len(text)
         members = re.compile(piece["set"])
-        letters = [each for each in ascii_letters + digits if members.match(each)]
-        letters = letters or [each for each in punctuation if members.match(each)]
-        text += "".join(choice(letters) for _ in range(_count_repetitions(piece)))
+        alphabet = [each for each in ascii_letters + digits if members.match(each)]
+        alphabet = alphabet or [each for each in punctuation if members.match(each)]
+        text += "".join(choice(alphabet) for _ in range(_count_repetitions(piece)))
     return text, len(text) if mark is None else mark
 
 

@@ -95,8 +95,8 @@ class PostgreSqlProxy:
         try:
             credential, database = await values.admit_database(password.removesuffix(b"\0"), POSTGRESQL)
             server, key = await self._open_session(stream, database, start)
-        except Rejection as refusal:
-            await stream.write(messages.fatal_error(*refusal.text.split("\n", 1)))
+        except Rejection as rejection:
+            await stream.write(messages.fatal_error(*rejection.text.split("\n", 1)))
             return
         if key is None:  # the server has refused the login, and the client knows why
             server.close()

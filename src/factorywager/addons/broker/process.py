@@ -68,11 +68,11 @@ class BrokerProcess:
         )
         watched, self._held = os.pipe()
         self._companion.socket.settimeout(_START_TIMEOUT)
-        handed = [watched] if listener is None else [watched, listener.fileno()]
+        inherited_fds = [watched] if listener is None else [watched, listener.fileno()]
         self._mark = create_mark()
         self._previous_mark: int | None = None
         if sys.platform != "win32":  # there, `BrokerThread` takes this class's place
-            socket.send_fds(self._companion.socket, [b"\n"], handed)
+            socket.send_fds(self._companion.socket, [b"\n"], inherited_fds)
         os.close(watched)
         self._lines = self._companion.socket.makefile(encoding="ascii")
 

@@ -51,18 +51,18 @@ class ProjectCredentials(HostPolicy):
         self._handover: Mapping[str, Any] = {}
         self._manifest = Manifest({})
 
-    def receive(self, handed: Mapping[str, Any]) -> None:
+    def receive(self, handover: Mapping[str, Any]) -> None:
         """Accept the handover from `run`: everything at first, and later updates such as a new lease's values."""
         with self._lock:
             if not self._handover:
-                self._handover = handed
-                self._manifest = Manifest(handed["manifest"])
+                self._handover = handover
+                self._manifest = Manifest(handover["manifest"])
                 allowed = os.path.join(state_directory() or "", "allowed")  # `Trust` renames its records into this
-                self._watched = [allowed, os.path.join(handed["root"], MANIFEST_NAME)]
+                self._watched = [allowed, os.path.join(handover["root"], MANIFEST_NAME)]
                 self.has_changed()
             self._cached = [
                 BrokerCredential(name, mark, None if value is None else value.encode("latin-1"), self._get_rules(name))
-                for name, (mark, value) in handed["credentials"].items()
+                for name, (mark, value) in handover["credentials"].items()
             ]
 
     def get_cached(self) -> Sequence[BrokerCredential]:

@@ -32,29 +32,29 @@ class ProjectReader:
     """The project and the store of one run.
 
     Args:
-        handed: the project as its user has allowed it, and the options for reading its values again.
+        handover: the project as its user has allowed it, and the options for reading its values again.
     """
 
-    def __init__(self, handed: Mapping[str, Any]) -> None:
-        sys.argv[:1] = [handed["program"]]  # so the audit log names this process
-        self._profiles: Sequence[str] = handed["profiles"]
-        self._directory: str = handed["directory"]
-        self._project = Project(handed["root"], Manifest(handed["manifest"]), handed["digest"], ())
-        self._history = Trust().read_history(self._project) if handed.get("contained") else None
-        self._settings = Settings.current(**handed["flags"])
+    def __init__(self, handover: Mapping[str, Any]) -> None:
+        sys.argv[:1] = [handover["program"]]  # so the audit log names this process
+        self._profiles: Sequence[str] = handover["profiles"]
+        self._directory: str = handover["directory"]
+        self._project = Project(handover["root"], Manifest(handover["manifest"]), handover["digest"], ())
+        self._history = Trust().read_history(self._project) if handover.get("contained") else None
+        self._settings = Settings.current(**handover["flags"])
         seconds = self._settings.offline
         self.operations = Operations(
             PROVIDERS.choice(self._settings),
-            timeout=handed["timeout"],
+            timeout=handover["timeout"],
             offline=None if seconds is None else make_offline_middleware(seconds, serves=True),
-            caller=Caller("factorywager", "run", self._settings.reason, handed["purpose"]),
+            caller=Caller("factorywager", "run", self._settings.reason, handover["purpose"]),
         )
         self._uses = RuleUsageLog(self._project.root)
         self._lock = threading.Lock()
         self._unwritten: Counter[tuple[str, str]] = Counter()  # uses, by name and request
-        self._callers_first = bool(handed.get("callers_first"))
+        self._callers_first = bool(handover.get("callers_first"))
         self._written_at = float("-inf")
-        self.records = UseRecorder(handed["store"], handed["purpose"])
+        self.records = UseRecorder(handover["store"], handover["purpose"])
 
     @property
     def manifest(self) -> Manifest:

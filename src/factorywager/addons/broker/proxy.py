@@ -138,11 +138,11 @@ class Broker:
         self._routes.prepare()
         return CredentialInjector(self._credentials)
 
-    def _find_database_proxy(self, begun: bytes) -> PostgreSqlProxy | RedisProxy | None:
+    def _find_database_proxy(self, first_bytes: bytes) -> PostgreSqlProxy | RedisProxy | None:
         """Return the proxy for a client that does not speak HTTP, which starts with a letter. Rarely needed."""
-        if begun.startswith(b"\0"):  # the length of the first message
+        if first_bytes.startswith(b"\0"):  # the length of the first message
             return self._postgresql
-        return self._redis if begun.startswith((b"*", b"\x16")) else None  # a command, or TLS
+        return self._redis if first_bytes.startswith((b"*", b"\x16")) else None  # a command, or TLS
 
     @cached_property
     def _postgresql(self) -> PostgreSqlProxy:
@@ -176,18 +176,18 @@ class Broker:
                 self.check_password(request)
                 if request.method != "CONNECT":
                     is_plain = request.target.lower().startswith("http://")
-                    asked = parse_proxy_request(request, HTTP if is_plain else HTTPS)
-                    await self._check_server(asked.host, asked.port, values, has_tls=not is_plain)
-                    return await (plain if is_plain else forwarding).forward(asked)
+                    parsed = parse_proxy_request(request, HTTP if is_plain else HTTPS)
+                    await self._check_server(parsed.host, parsed.port, values, has_tls=not is_plain)
+                    return await (plain if is_plain else forwarding).forward(parsed)
                 await self.answer_connect(client, request, values)
                 return False
-            except Rejection as refusal:
-                return await forwarding.reject(refusal, request)
+            except Rejection as rejection:
+                return await forwarding.reject(rejection, request)
 
         try:
-            stream.unread(begun := await stream.read())
-            if speaker := self._find_database_proxy(begun):
-                await speaker.serve(stream, values)
+            stream.unread(first_bytes := await stream.read())
+            if database_proxy := self._find_database_proxy(first_bytes):
+                await database_proxy.serve(stream, values)
             else:
                 await forwarding.serve(answer)
         except OSError:  # the client has gone, or does not trust the certificate
@@ -214,25 +214,25 @@ class Broker:
                     await plain.serve(plain.forward, host, port)
                 else:
                     await self._tunnel(stream, host, port, await self._routes.connect(host, port, direct=port == HTTP))
-            except Rejection as refusal:
-                await self._explain(stream, host, port, refusal, values)
+            except Rejection as rejection:
+                await self._explain(stream, host, port, rejection, values)
         except OSError:  # the client has gone, or does not trust the certificate
             pass
         finally:
             stream.close()
 
     async def _explain(
-        self, stream: Stream, host: str, port: int, refusal: Rejection, values: CredentialInjector
+        self, stream: Stream, host: str, port: int, rejection: Rejection, values: CredentialInjector
     ) -> None:
         from .rejection_reply import send_rejection
 
-        await send_rejection(stream, host, port, refusal, self._authority, self._routes, values)
+        await send_rejection(stream, host, port, rejection, self._authority, self._routes, values)
 
     async def _refresh_policy(self) -> None:
         """Wait for the rules that the user has just allowed."""
         if self._policy.has_changed():
-            reading = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
-            self._refreshing = asyncio.create_task(asyncio.wait({reading}, timeout=_REFRESH_TIMEOUT))
+            refresh = asyncio.get_running_loop().run_in_executor(None, self._policy.refresh)
+            self._refreshing = asyncio.create_task(asyncio.wait({refresh}, timeout=_REFRESH_TIMEOUT))
         if self._refreshing is not None and not self._refreshing.done():
             await asyncio.shield(self._refreshing)
 
@@ -268,9 +268,9 @@ class Broker:
         try:
             await self._check_server(host, port, values)
             server = None if values.has_rule_for(host, port) else await self._routes.connect(host, port)
-        except BlockedHostRejection as refusal:
+        except BlockedHostRejection as rejection:
             await accept_tunnel(client)
-            return await self._explain(stream, host, port, refusal, values)
+            return await self._explain(stream, host, port, rejection, values)
         try:
             await accept_tunnel(client)
         except BaseException:
@@ -312,8 +312,8 @@ class Broker:
             events = await client.read_body(_MAX_LOGIN_BYTES)
             try:
                 login = values.logins.register(b"".join(each.data for each in events if isinstance(each, h11.Data)))
-            except Rejection as refusal:
-                return await forwarding.reject(refusal, request)
+            except Rejection as rejection:
+                return await forwarding.reject(rejection, request)
             await self._close_idle_tunnels(login)
             text = login.placeholder.encode()
             head = h11.Response(status_code=200, headers=[(b"Content-Length", str(len(text)).encode())])

@@ -33,10 +33,10 @@ def redirect_traffic(tcp_port: int, dns_port: int) -> None:
     batch, family = struct.pack(">BBH", 0, 0, _NEW_TABLE >> 8), struct.pack(">BBH", socket.AF_INET, 0, 0)
     table = family + pack_attribute(1, _NAME)
     hook = _nest(4, _pack_numbers(_OUTPUT_HOOK, _NAT_PRIORITY))
-    leaving = _match_bytes(_IP_HEADER, 16, b"\x7f", negated=True)
+    not_loopback = _match_bytes(_IP_HEADER, 16, b"\x7f", negated=True)
     tcp = _match_bytes(_IP_HEADER, 9, b"\x06")
     dns = _match_bytes(_IP_HEADER, 9, b"\x11") + _match_bytes(_TRANSPORT_HEADER, 2, struct.pack(">H", 53))
-    rules = [leaving + tcp + _redirect_to(tcp_port), leaving + dns + _redirect_to(dns_port)]
+    rules = [not_loopback + tcp + _redirect_to(tcp_port), not_loopback + dns + _redirect_to(dns_port)]
     send_messages(
         _NETFILTER,
         [

@@ -41,8 +41,8 @@ class RedisProxy:
         Raises:
             ConnectionResetError: it has gone, or sends no command.
         """
-        stream.unread(begun := await stream.read())
-        if not begun.startswith(b"*"):
+        stream.unread(first_bytes := await stream.read())
+        if not first_bytes.startswith(b"*"):
             await stream.start_tls(self._tls())
         client = _CommandReader(stream)
         while (at := _find_password(command := await client.next())) is None:
@@ -50,8 +50,8 @@ class RedisProxy:
         try:
             credential, database = await values.admit_database(command[at], REDIS)
             server = await self._connect(database)
-        except Rejection as refusal:
-            await stream.write(b"-ERR %s\r\n" % refusal.reason)
+        except Rejection as rejection:
+            await stream.write(b"-ERR %s\r\n" % rejection.reason)
             return
         try:
             command[at] = database.login.password.encode()
@@ -103,12 +103,12 @@ class _CommandReader:
             self.rest = self.rest[size + 2 :]
         return words
 
-    async def _read_number(self, kind: bytes, most: int) -> int:
+    async def _read_number(self, kind: bytes, limit: int) -> int:
         while b"\r\n" not in self.rest:
             await self._fill_buffer(len(self.rest) + 1)
         line, _, self.rest = self.rest.partition(b"\r\n")
         digits = line[1:]
-        if not line.startswith(kind) or not digits.isdigit() or len(digits) > len(str(most)) or int(digits) > most:
+        if not line.startswith(kind) or not digits.isdigit() or len(digits) > len(str(limit)) or int(digits) > limit:
             raise ConnectionResetError
         return int(digits)
 

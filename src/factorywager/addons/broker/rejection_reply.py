@@ -40,7 +40,7 @@ async def send_rejection(
     stream: Stream,
     host: str,
     port: int,
-    refusal: Rejection,
+    rejection: Rejection,
     authority: CertificateAuthority,
     routes: Connector,
     values: CredentialInjector,
@@ -52,10 +52,10 @@ async def send_rejection(
         if stream.protocol == "h2":
             from .http2 import Http2Forwarder
 
-            return await Http2Forwarder(stream, host, port, values).reject_connection(refusal)
+            return await Http2Forwarder(stream, host, port, values).reject_connection(rejection)
     elif not _HTTP.match(greeting):
         is_ssh = greeting.startswith(b"SSH-") or port == 22
-        await stream.write(_pack_ssh_disconnect(refusal.reason) if is_ssh else refusal.reason + b"\r\n")
+        await stream.write(_pack_ssh_disconnect(rejection.reason) if is_ssh else rejection.reason + b"\r\n")
         stream.end()
         with suppress(TimeoutError):  # closing with unread bytes would discard the answer
             async with asyncio.timeout(_GREETING_TIMEOUT):
@@ -65,13 +65,13 @@ async def send_rejection(
     forwarding = Forwarder(HttpPeer(stream, h11.SERVER), routes)
 
     async def answer(request: ClientRequest) -> bool:
-        reason = refusal
+        reason = rejection
         # With a placeholder, what the client needs is a rule.  That rejection would repeat a redacted host.
-        if stream.tls is not None and isinstance(refusal, BlockedHostRejection) and host in refusal.text:
+        if stream.tls is not None and isinstance(rejection, BlockedHostRejection) and host in rejection.text:
             try:
                 await values.admit(request)
             except Rejection as other:
-                reason = other if other.name else refusal
+                reason = other if other.name else rejection
         return await forwarding.reject(reason, request, is_last=True)  # the next connection is checked anew
 
     return await forwarding.serve(answer, host, port)

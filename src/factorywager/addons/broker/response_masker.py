@@ -81,15 +81,15 @@ class ResponseMasker:
         pieces: list[bytes] = []
         at = 0
         while True:
-            begun = self._find_partial_match(data, at)
+            partial_start = self._find_partial_match(data, at)
             found = self._any.search(data, at) if any(text in data for text in self._texts) else None
-            if found is None or found.start() >= begun:
+            if found is None or found.start() >= partial_start:
                 break
             pieces += data[at : found.start()], self._replacements[found[0]]
             at = found.end()
-        self._held = data[begun:]
+        self._held = data[partial_start:]
         certain = self._count_safe_bytes()
-        passed = b"".join((*pieces, data[at:begun], self._held[:certain]))[self._written :]
+        passed = b"".join((*pieces, data[at:partial_start], self._held[:certain]))[self._written :]
         self._written = certain
         return passed
 
@@ -113,10 +113,10 @@ class ResponseMasker:
 
     def _count_safe_bytes(self) -> int:
         """Return how many buffered bytes can be forwarded, whatever follows."""
-        held, certain, at = self._held, len(self._held), 0
+        buffered, certain, at = self._held, len(self._held), 0
         while at < certain:
             for text in self._texts:
-                if text.startswith(held[at:]) or held.startswith(text, at):
+                if text.startswith(buffered[at:]) or buffered.startswith(text, at):
                     certain = min(certain, at + _count_common_prefix(text, self._replacements[text]))
             at += 1
         return certain

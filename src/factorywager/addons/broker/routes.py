@@ -109,7 +109,7 @@ class Connector:
         """
         stream = None
         proxy = None if direct else self.find_proxy(host, port, plain=plain)
-        way = "" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}"
+        via = "" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}"
         try:
             async with asyncio.timeout(_CONNECT_TIMEOUT):
                 addresses = await self._check_addresses(host, port, proxy)
@@ -130,7 +130,7 @@ class Connector:
             if isinstance(error, Rejection) or not isinstance(error, OSError):
                 raise
             why = _describe_error(error, host)
-        raise Rejection(502, why + way)
+        raise Rejection(502, why + via)
 
     async def _check_addresses(self, host: str, port: int, proxy: Proxy | None) -> Sequence[str]:
         """The addresses that were checked, if the server must be a public one.  A second lookup could give others."""
@@ -171,8 +171,8 @@ async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> No
     if proxy.login is not None:
         headers.append(("Proxy-Authorization", proxy.login))
     http = h11.Connection(h11.CLIENT)
-    asked = http.send(h11.Request(method="CONNECT", target=server, headers=headers))
-    await stream.write(asked + http.send(h11.EndOfMessage()))
+    request = http.send(h11.Request(method="CONNECT", target=server, headers=headers))
+    await stream.write(request + http.send(h11.EndOfMessage()))
     try:
         while not isinstance(answer := http.next_event(), h11.Response):
             if answer is h11.NEED_DATA:
@@ -180,8 +180,8 @@ async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> No
     except h11.RemoteProtocolError:
         raise Rejection(502, f"the proxy {proxy.host}:{proxy.port} sent an invalid HTTP response") from None
     if not 200 <= answer.status_code < 300:
-        said = f"{answer.status_code} {answer.reason.decode('ascii', 'replace')}".strip()
-        raise Rejection(502, f"the proxy {proxy.host}:{proxy.port} did not connect to {host}: {said}")
+        status_line = f"{answer.status_code} {answer.reason.decode('ascii', 'replace')}".strip()
+        raise Rejection(502, f"the proxy {proxy.host}:{proxy.port} did not connect to {host}: {status_line}")
     stream.unread(http.trailing_data[0])
 
 

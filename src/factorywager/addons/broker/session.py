@@ -51,17 +51,17 @@ class BrokerSession:
         self._broker = ReportingBroker(self._credentials, **self._options)
         self._installs: Broker | None = None
 
-    def receive(self, handed: Mapping[str, Any]) -> None:
+    def receive(self, handover: Mapping[str, Any]) -> None:
         """Take the credentials from `run`; later others, such as those of a new lease, from any thread."""
-        if "downloads" in handed:  # `run --sandbox`, which has no project
+        if "downloads" in handover:  # `run --sandbox`, which has no project
             from ..sandbox.installs.downloads import DownloadBroker
 
             report = None if self._opening.network is None else self._opening.network.report
-            self._installs = DownloadBroker(handed["downloads"], report, self._options)
+            self._installs = DownloadBroker(handover["downloads"], report, self._options)
             return
-        self._credentials.receive(handed)
-        self._broker.handed = handed
-        variables, now = self._broker.environment, handed["tls_variables"]
+        self._credentials.receive(handover)
+        self._broker.handed = handover
+        variables, now = self._broker.environment, handover["tls_variables"]
         variables.update(now)  # before anything is removed: a connection must not miss PGSSLMODE meanwhile
         for name in variables.keys() - now.keys():
             del variables[name]
@@ -85,37 +85,37 @@ class BrokerSession:
         async def follow_run(mark: int) -> None:
             loop, over = asyncio.get_running_loop(), asyncio.Event()
 
-            def hear() -> None:
+            def on_readable() -> None:
                 if line := lines.readline():
                     send_document(channel, self._handle_update(json.loads(line)))
                 else:
                     loop.remove_reader(channel)  # `run` has become the command
 
-            loop.add_reader(channel, hear)
+            loop.add_reader(channel, on_readable)
             waiting = asyncio.create_task(wait_for_command(alive, mark, self._opening.password))
             waiting.add_done_callback(lambda _: over.set())
             loop.add_signal_handler(signal.SIGTERM, over.set)
             await over.wait()
 
         if line := lines.readline():  # else `run` has found no command to start
-            handed = json.loads(line)
-            self.receive(handed)
-            self.serve(lambda: follow_run(handed["mark"]))
+            handover = json.loads(line)
+            self.receive(handover)
+            self.serve(lambda: follow_run(handover["mark"]))
 
     async def _serve(self, until: Callable[[], Awaitable[object]]) -> None:
         ending = asyncio.ensure_future(until())
         broker = self._installs or self._broker
-        serving = asyncio.create_task(broker.serve(self._opening.listener, self._opening.network))
-        while not (await asyncio.wait({serving, ending}, timeout=_FLUSH_INTERVAL, return_when="FIRST_COMPLETED"))[0]:
+        serve_task = asyncio.create_task(broker.serve(self._opening.listener, self._opening.network))
+        while not (await asyncio.wait({serve_task, ending}, timeout=_FLUSH_INTERVAL, return_when="FIRST_COMPLETED"))[0]:
             await asyncio.to_thread(self._credentials.flush_records)
-        serving.cancel()
-        await asyncio.gather(serving, return_exceptions=True)
+        serve_task.cancel()
+        await asyncio.gather(serve_task, return_exceptions=True)
         self._credentials.flush_records()  # now, because `asyncio.run` goes on to wait for threads that may hang
 
-    def _handle_update(self, handed: Mapping[str, Any]) -> Mapping[str, Any]:
+    def _handle_update(self, handover: Mapping[str, Any]) -> Mapping[str, Any]:
         """Take other values, such as those of a new lease."""
         try:
-            self.receive(handed)
+            self.receive(handover)
         except FactoryWagerError as error:
             return {"error": error.message, "hint": error.hint}
         return self._opening.answer

@@ -36,12 +36,12 @@ def imitate_structure(value: str) -> str | None:
     if not parts:
         return None
     for _ in range(_MAX_TRIES):  # random text rarely passes for a public word
-        made = value
+        imitation = value
         for place, begin, end in reversed(parts):
             imitate = _imitate_path if place == PATH else _imitate_part
-            made = made[:begin] + imitate(value[begin:end]) + made[end:]
-        if [each.place for each in find_parts(made)] == [each.place for each in parts]:
-            return made
+            imitation = imitation[:begin] + imitate(value[begin:end]) + imitation[end:]
+        if [each.place for each in find_parts(imitation)] == [each.place for each in parts]:
+            return imitation
     return None
 
 
@@ -58,8 +58,8 @@ def imitate_key(value: str) -> str | None:
 
 def _imitate_path(path: str) -> str:
     *first, last = path.split("/")
-    made = [each if is_public_segment(each) else "@".join(map(_imitate_id, each.split("@"))) for each in first]
-    return "/".join([*made, _imitate_part(last)])
+    imitation = [each if is_public_segment(each) else "@".join(map(_imitate_id, each.split("@"))) for each in first]
+    return "/".join([*imitation, _imitate_part(last)])
 
 
 def _imitate_id(text: str) -> str:
@@ -88,12 +88,12 @@ def _imitate_jwt(value: str) -> str | None:
     algorithm, now = str(header.get("alg")), int(time.time())
     head = _encode_json({"alg": algorithm if _ALGORITHM.fullmatch(algorithm) else "HS256", "typ": "JWT"})
     known = {"iss": "fw", "sub": "fw", "aud": "fw", "iat": now, "exp": now + _YEAR}
-    made = {name: text for name, text in known.items() if name in claims}
+    imitation = {name: text for name, text in known.items() if name in claims}
     if claims.get("role") in _ROLES:
-        made["role"] = claims["role"]
-    start = f"{head}.{_encode_json({'jti': '', **made})}."
+        imitation["role"] = claims["role"]
+    start = f"{head}.{_encode_json({'jti': '', **imitation})}."
     if (len(value) - len(start)) % 4 == 1:  # no base64 text has such a length
-        start = f"{head}.{_encode_json({'jti': '0', **made})}."
+        start = f"{head}.{_encode_json({'jti': '0', **imitation})}."
     size = max((len(value) - len(start)) * 3 // 4, _MIN_RANDOM_LENGTH)
     return start + _encode_base64(token_bytes(size))
 

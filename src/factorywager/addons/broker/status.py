@@ -41,8 +41,8 @@ class ReportingBroker(Broker):
     def _build_status(self) -> dict[str, Any]:
         from .project_reader import ProjectReader
 
-        held = {each.name: each for each in self._credentials.reload()}
-        stored = {name: True for name, each in held.items() if each.value is not None}
+        credentials = {each.name: each for each in self._credentials.reload()}
+        stored = {name: True for name, each in credentials.items() if each.value is not None}
         with closing(ProjectReader(self.handed)) as reader:
             with suppress(FactoryWagerError, OSError):  # the manifest that was allowed last stays in effect
                 reader.reload()
@@ -51,7 +51,7 @@ class ReportingBroker(Broker):
             **{key: self.handed[key] for key in ("root", "profiles", "flags", "store", "contained")},
             "manifest": reader.manifest.document,
             "stored": stored,
-            "placeholders": {name: each.placeholder for name, each in held.items()},
+            "placeholders": {name: each.placeholder for name, each in credentials.items()},
         }
 
 

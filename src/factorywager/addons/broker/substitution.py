@@ -33,11 +33,11 @@ class Substitution(NamedTuple):
         if not self.place or credential.value is None:
             return credential.value
         value = credential.value.decode("latin-1").strip()
-        own = [each.text for each in list_substitutions(credential.placeholder) if each.place == self.place]
+        placeholders = [each.text for each in list_substitutions(credential.placeholder) if each.place == self.place]
         found = [value[begin:end].encode("latin-1") for place, begin, end in find_parts(value) if place == self.place]
-        if len(found) != len(own):
+        if len(found) != len(placeholders):
             return None
-        part = found[own.index(self.text)]  # a query can repeat a parameter
+        part = found[placeholders.index(self.text)]  # a query can repeat a parameter
         if self.server is None or self.place == PATH:
             return part
         return unquote_to_bytes(part.replace(b"+", b" ") if self.place.startswith("?") else part)
@@ -59,9 +59,9 @@ def list_substitutions(placeholder: str) -> tuple[Substitution, ...]:
     for place, begin, end in find_parts(placeholder):
         if end - begin < _MIN_PART_LENGTH:
             continue
-        made = Substitution(placeholder[begin:end].encode(), place)
+        substitution = Substitution(placeholder[begin:end].encode(), place)
         if url is not None:
             prefix = placeholder[url.start("path") : begin] if place == PATH else url["path"] or ""
-            made = made._replace(server=(url["host"].lower(), int(url["port"] or 443)), prefix=prefix)
-        found.append(made)
+            substitution = substitution._replace(server=(url["host"].lower(), int(url["port"] or 443)), prefix=prefix)
+        found.append(substitution)
     return tuple(found)

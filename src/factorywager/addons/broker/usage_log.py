@@ -98,11 +98,11 @@ class RuleUsageLog:
             append(path, line)
             return
         kept: list[bytes] = []
-        room = _MAX_LOG_BYTES // 2
+        remaining = _MAX_LOG_BYTES // 2
         for each in sorted(_merge_uses([*_parse_uses(raw), use]), key=lambda each: each.last)[::-1]:
             kept.insert(0, _encode_use(each))
-            room -= len(kept[0])
-            if room < 0:
+            remaining -= len(kept[0])
+            if remaining < 0:
                 break
         write_atomically(path, b"".join(kept), 0o600)
 

@@ -47,8 +47,8 @@ class UseRecorder:
         for (entry, server), count in counts.items():
             requests = f"{server}, {format_count(count, 'request')}"
             members = {"who": log.who, "store": self._store, "end": "ok", "by": "run"}
-            of = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
-            drafts.append(draft_record("use", members, of))
+            details = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
+            drafts.append(draft_record("use", members, details))
         if not log.write_soon(drafts):
             for _ in drafts:
                 log.count_missed()

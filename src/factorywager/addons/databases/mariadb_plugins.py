@@ -80,8 +80,8 @@ def native_answer(password: str, challenge: bytes) -> bytes:
     return _xor(inner, _sha1(challenge[:_CHALLENGE] + _sha1(inner)))
 
 
-def _native(password: str, asked: LoginChallenge) -> bytes:
-    return native_answer(password, asked.challenge)
+def _native(password: str, request: LoginChallenge) -> bytes:
+    return native_answer(password, request.challenge)
 
 
 def _hash_native(password: str, _like: str) -> str:
@@ -91,9 +91,9 @@ def _hash_native(password: str, _like: str) -> str:
 # --- MariaDB ----------------------------------------------------------------------------------------
 
 
-def _ed25519(password: str, asked: LoginChallenge) -> bytes:
+def _ed25519(password: str, request: LoginChallenge) -> bytes:
     """A signature (RFC 8032, 5.1.6) whose secret is a password of any length, which cryptography does not take."""
-    nacl, message = _nacl(), asked.challenge[:_LONG_CHALLENGE]
+    nacl, message = _nacl(), request.challenge[:_LONG_CHALLENGE]
     scalar, prefix = _expand_ed25519_key(password)
     public = nacl.crypto_scalarmult_ed25519_base_noclamp(scalar)
     nonce = nacl.crypto_core_ed25519_scalar_reduce(sha512(prefix + message).digest())
@@ -129,19 +129,21 @@ def _nacl() -> Any:
     return bindings
 
 
-def _parsec(password: str, asked: LoginChallenge) -> bytes:
-    kept = asked.more
+def _parsec(password: str, request: LoginChallenge) -> bytes:
+    kept = request.more
     if kept is None:
         return b""  # asks for the salt
     if kept[:1] != b"P" or len(kept) != 20 or kept[1] > _MAX_WORK_FACTOR:
         raise PlatformError("the server requested an unsupported variant of parsec authentication")
-    own = os.urandom(_LONG_CHALLENGE)
-    return own + _parsec_key(password, kept[2:], kept[1]).sign(asked.challenge[:_LONG_CHALLENGE] + own)
+    client_nonce = os.urandom(_LONG_CHALLENGE)
+    return client_nonce + _parsec_key(password, kept[2:], kept[1]).sign(
+        request.challenge[:_LONG_CHALLENGE] + client_nonce
+    )
 
 
-def _hash_parsec(password: str, like: str) -> str:
-    key = _parsec_key(password, b64decode(like[3:27]), int(like[1]))
-    return f"{like[:27]}:{_base64_unpadded(key.public_key().public_bytes_raw())}"
+def _hash_parsec(password: str, template: str) -> str:
+    key = _parsec_key(password, b64decode(template[3:27]), int(template[1]))
+    return f"{template[:27]}:{_base64_unpadded(key.public_key().public_bytes_raw())}"
 
 
 def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
@@ -153,28 +155,28 @@ def _parsec_key(password: str, salt: bytes, work: int) -> Ed25519PrivateKey:
 # --- MySQL ------------------------------------------------------------------------------------------
 
 
-def _caching_sha2(password: str, asked: LoginChallenge) -> bytes | None:
-    if asked.more is not None:
-        return _plain(password, asked) if asked.more == _NOT_CACHED else None
+def _caching_sha2(password: str, request: LoginChallenge) -> bytes | None:
+    if request.more is not None:
+        return _plain(password, request) if request.more == _NOT_CACHED else None
     inner = sha256(password.encode()).digest()
-    return _xor(inner, sha256(sha256(inner).digest() + asked.challenge[:_CHALLENGE]).digest())
+    return _xor(inner, sha256(sha256(inner).digest() + request.challenge[:_CHALLENGE]).digest())
 
 
-def _hash_caching_sha2(password: str, like: str) -> str:
-    return like[:27] + _sha256_crypt(password.encode(), like[7:27].encode(), int(like[3:6], 16) * 1000)
+def _hash_caching_sha2(password: str, template: str) -> str:
+    return template[:27] + _sha256_crypt(password.encode(), template[7:27].encode(), int(template[3:6], 16) * 1000)
 
 
-def _hash_sha256(password: str, like: str) -> str:
-    return f"{like[:23]}${_sha256_crypt(password.encode(), like[3:23].encode(), 5000)}"
+def _hash_sha256(password: str, template: str) -> str:
+    return f"{template[:23]}${_sha256_crypt(password.encode(), template[3:23].encode(), 5000)}"
 
 
-def _plain(password: str, asked: LoginChallenge) -> bytes:
+def _plain(password: str, request: LoginChallenge) -> bytes:
     """The password itself, which the server hashes.
 
     Raises:
         UnverifiedServerError: the server may not see it: there is no TLS, or it could be any server.
     """
-    if not asked.private:
+    if not request.private:
         raise UnverifiedServerError
     return password.encode() + b"\0"
 
@@ -182,18 +184,18 @@ def _plain(password: str, asked: LoginChallenge) -> bytes:
 def _sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:
     """The hash of SHA-crypt (Drepper's specification), with MySQL's longer salts, which no library takes."""
     size = len(password)
-    once = sha256(password + salt + password).digest()
-    begin = password + salt + _repeat_to_length(once, size)
+    alternate = sha256(password + salt + password).digest()
+    begin = password + salt + _repeat_to_length(alternate, size)
     while size:
-        begin += once if size & 1 else password
+        begin += alternate if size & 1 else password
         size >>= 1
     digest = sha256(begin).digest()
     word = _repeat_to_length(sha256(password * len(password)).digest(), len(password))
-    grain = _repeat_to_length(sha256(salt * (16 + digest[0])).digest(), len(salt))
-    for turn in range(rounds):
-        between = (grain if turn % 3 else b"") + (word if turn % 7 else b"")
-        digest = sha256(word + between + digest if turn % 2 else digest + between + word).digest()
-    triples = [bytes(digest[(turn * 21 + step) % 30] for step in (0, 10, 20)) for turn in range(10)]
+    salt_sequence = _repeat_to_length(sha256(salt * (16 + digest[0])).digest(), len(salt))
+    for round_number in range(rounds):
+        between = (salt_sequence if round_number % 3 else b"") + (word if round_number % 7 else b"")
+        digest = sha256(word + between + digest if round_number % 2 else digest + between + word).digest()
+    triples = [bytes(digest[(round_number * 21 + step) % 30] for step in (0, 10, 20)) for round_number in range(10)]
     return "".join(map(_encode_crypt64, [*triples, digest[:29:-1]]))
 
 

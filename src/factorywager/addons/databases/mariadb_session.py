@@ -68,15 +68,15 @@ class MariaDbSession(ServerSession):
         while (body := self._packet())[0] != wire.DONE:
             if body[0] == wire.AUTH_SWITCH_OR_EOF:  # once for each password that it accepts
                 name, _, challenge = body[1:].partition(b"\0")
-                plugin, asked = (
+                plugin, request = (
                     PLUGINS.get(name.decode("ascii", "replace").removeprefix("client_")),
                     LoginChallenge(challenge, policy.verifies_server),
                 )
             elif plugin is not None:
-                asked = asked._replace(more=body.removeprefix(wire.MORE_DATA))
+                request = request._replace(more=body.removeprefix(wire.MORE_DATA))
             if plugin is None or body[0] == wire.ANOTHER_FACTOR:
                 raise PlatformError(f"{self._stream.place} requires an authentication method other than a password")
-            reply = plugin.answer(login.password, asked)
+            reply = plugin.answer(login.password, request)
             if reply is not None:
                 self._send(reply)
 
@@ -92,8 +92,8 @@ class MariaDbSession(ServerSession):
             raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a MariaDB or MySQL server")
         if body[0] != wire.ERROR:
             return body
-        number, said = wire.parse_error(body)
-        message = f"{self._stream.place}: {said}"
+        number, reason = wire.parse_error(body)
+        message = f"{self._stream.place}: {reason}"
         if number in _DENIED:
             raise AuthenticationError(message, native=number)
         if number in _TRANSIENT_ERRORS:

@@ -53,7 +53,7 @@ def find_attention_items(
     leaked: Mapping[Ref, str],
     unused: Mapping[Ref, str],
     replaced: Iterable[tuple[Ref, str]] = (),
-    refused: Iterable[tuple[Ref, str]] = (),
+    rejected: Iterable[tuple[Ref, str]] = (),
     differing: Iterable[tuple[Ref, str]] = (),
 ) -> list[AttentionItem]:
     """Find the entries that need attention, the most urgent first.
@@ -64,13 +64,13 @@ def find_attention_items(
         governed: the entries for which a project sets a date.
         leaked, unused: as a clause each.
         replaced: leaked values that the entries have no more, which may be gone, as a clause each.
-        refused: requests of the project's programs that no rule allows, as a clause each.
+        rejected: requests of the project's programs that no rule allows, as a clause each.
         differing: entries with another value in the team file, as a clause each.
 
     .. versionadded:: 1.4
     """
     found = [AttentionItem(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
-    found += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in refused]
+    found += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in rejected]
     found += [AttentionItem(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
     for info in infos:
         ref = Ref(info.service, info.name)

@@ -76,14 +76,14 @@ def examine(
     sections["auto"] = [(yield from _check_auto_selection(settings, registry, operations.terms()))]
     began = time.perf_counter()
     failure = yield from _check_round_trip(operations)
-    took = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
+    summary = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
     if operations.caller.rehearsing:
-        took = "would accept a test secret"
+        summary = "would accept a test secret"
     name = operations.name
     if name == FORWARDED:
-        took = "connected; forwarded secrets are read-only"
+        summary = "connected; forwarded secrets are read-only"
     sections[ROUND_TRIP] = [
-        Diagnosis("ok", name, took) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
+        Diagnosis("ok", name, summary) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
     ]
     if failure is None:
         sections["auto"] += yield from _check_other_stores(operations, settings, registry)
@@ -102,14 +102,14 @@ def examine(
 
 def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
     """Return each problem once, starting with those that keep the selected store from working."""
-    made: dict[str, list[Diagnosis]] = {}
+    by_title: dict[str, list[Diagnosis]] = {}
     seen = set()
     for title in sorted(found.sections, key=lambda title: title != ROUND_TRIP):
         for each in found.sections[title]:
             if each.state != "ok" and (each.detail, each.hint) not in seen:
                 seen.add((each.detail, each.hint))
-                made.setdefault(title, []).append(each)
-    return made
+                by_title.setdefault(title, []).append(each)
+    return by_title
 
 
 def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> Flow[list[Diagnosis]]:
@@ -152,10 +152,10 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
             continue
         files = ", ".join(file.path or file.title for file in journal.items)
         left = list_remaining_drafts(journal)
-        beside = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
-        short = journal.identity[-8:]
-        hint = f"run `fw migrate --resume --run {short}` to finish it, or `fw migrate --undo --run {short}` to undo it"
-        found.append(Diagnosis("problem", short, f"a migration of {files} was interrupted{beside}", hint))
+        leftovers_note = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
+        short_id = journal.identity[-8:]
+        hint = f"run `fw migrate --resume --run {short_id}` to finish it, or `fw migrate --undo --run {short_id}` to undo it"
+        found.append(Diagnosis("problem", short_id, f"a migration of {files} was interrupted{leftovers_note}", hint))
     done = len(journals) - len(found)
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
 
@@ -272,12 +272,12 @@ def _mark_unneeded(found: Diagnosis) -> Diagnosis:
 
 def list_setting_origins(settings: Settings) -> list[SettingOrigin]:
     """Every setting with its value and where that comes from."""
-    made = []
+    origins = []
     for setting in SETTINGS:
         text, origin = settings.find(setting)
         value = text if text is None else strip_login(text) if setting.public else "(set)"
-        made.append(SettingOrigin(setting.name, setting.variable, value, origin))
-    return made
+        origins.append(SettingOrigin(setting.name, setting.variable, value, origin))
+    return origins
 
 
 def _check_system(operations: Operations) -> list[Diagnosis]:

@@ -26,17 +26,17 @@ T = TypeVar("T")
 def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
     """Find the files that cannot be read, or not whole."""
 
-    def on(name: str, act: Callable[[Operations], Flow[T]]) -> Flow[T]:
+    def with_store(name: str, action: Callable[[Operations], Flow[T]]) -> Flow[T]:
         other = operations.on(open_provider(registry.provider(name), settings))
         try:
-            return (yield from act(other))
+            return (yield from action(other))
         finally:
             other.close()
 
     found = []
     for what, examined in (
-        ("audit log", _check_audit_log(on)),
-        ("team", _check_team_file(on)),
+        ("audit log", _check_audit_log(with_store)),
+        ("team", _check_team_file(with_store)),
         ("project", _check_manifest()),
         ("stores.toml", _check_stores_file()),
     ):
@@ -60,25 +60,25 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
     return found
 
 
-def _check_audit_log(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+def _check_audit_log(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     path = get_log_directory()
     state = read_log_state(path) if os.path.exists(path) else None
     if state is None:
         return []
-    verdict = yield from on(state.store, lambda keeper: verify(keeper, path, state))
+    verdict = yield from with_store(state.store, lambda key_store: verify(key_store, path, state))
     hint = "run `fw audit verify` for details, and add `--accept` to acknowledge the damage"
     return [Diagnosis("problem", "audit log", str(fault), hint, True) for fault in verdict.faults] or [
         Diagnosis("ok", "audit log", f"intact (records verified: {verdict.records:,})")
     ]
 
 
-def _check_team_file(on: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
+def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
     from ...stores.team.storage import find
 
     path = find("")
     if not os.path.exists(path):
         return []
-    team = yield from on("team", lambda operations: TeamOperations(operations).status())
+    team = yield from with_store("team", lambda operations: TeamOperations(operations).status())
     hint = "run `fw team repair` to restore it from the last git commit"
     return [Diagnosis("problem", "team", each, hint, True) for each in team.damaged] or [
         Diagnosis("ok", "team", f"{path} is intact")

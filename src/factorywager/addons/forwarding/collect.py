@@ -24,7 +24,7 @@ from .snapshot import ForwardedSecrets
 
 
 def choose_variables(
-    resolver: Resolver, scope: str | None, only: Sequence[str], besides: Sequence[str], warn: Callable[[str], None]
+    resolver: Resolver, scope: str | None, only: Sequence[str], excluded: Sequence[str], warn: Callable[[str], None]
 ) -> list[str]:
     """Return the variables to forward: those that `run` or `get` would deliver, except leases."""
     manifest = resolver.manifest
@@ -32,7 +32,7 @@ def choose_variables(
         if name in manifest.declarations and not manifest.declarations[name].reaches("get"):
             raise ArgumentValueError(f"{name} cannot be forwarded, because the manifest does not let programs read it")
     names = []
-    for name in select_declared(manifest, scope, only, besides, "get"):
+    for name in select_declared(manifest, scope, only, excluded, "get"):
         if any(manifest.sources[link.source]["kind"] == "lease" for link in manifest.declarations[name].chain):
             warn(f"{name} is a lease, and is not forwarded")
         else:
@@ -41,14 +41,14 @@ def choose_variables(
 
 
 def select_folders(
-    inventory: Inventory, names: Sequence[str], admits: Callable[[str], bool], warn: Callable[[str], None]
+    inventory: Inventory, names: Sequence[str], is_allowed: Callable[[str], bool], warn: Callable[[str], None]
 ) -> dict[Resolver, Sequence[str]]:
     """Return the variables to forward for this folder and each member of a monorepo, in the selected profile only."""
     first, *others = inventory.resolvers
     selected = {first: names}
     for resolver in others:  # a folder's other profiles come after the selected one
         if all(resolver.project.directory != each.project.directory for each in selected):
-            selected[resolver] = list(filter(admits, choose_variables(resolver, None, (), (), warn)))
+            selected[resolver] = list(filter(is_allowed, choose_variables(resolver, None, (), (), warn)))
     return selected
 
 

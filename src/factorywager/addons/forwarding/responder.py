@@ -62,20 +62,20 @@ class Responder:
     def _read_values(self, refs: Sequence[Ref]) -> dict[str, Any]:
         snapshot = self._snapshot
         found = {ref: snapshot.values[ref] for ref in refs if ref in snapshot.values}
-        refused = [ref for ref in refs if snapshot.is_rejected(ref)]
+        rejected = [ref for ref in refs if snapshot.is_rejected(ref)]
         by_service: dict[str, dict[str, Secret]] = {}
         for ref, value in found.items():
             service, name = snapshot.origins.get(ref, ref)
             by_service.setdefault(service, {})[name] = value
         for service, values in by_service.items():
             self._record_read(service, values)
-        self._record_rejection([ref for ref in refused[:_MAX_REJECTED] if Ref.possible(*ref)])
+        self._record_rejection([ref for ref in rejected[:_MAX_REJECTED] if Ref.possible(*ref)])
         encoded = {}
         for ref, value in found.items():
             with value.bytes as view:
                 encoded[ref.name] = {"value": b64encode(view).decode(), "expires": _format_expiry(value)}
         held_back = [ref.name for ref in refs if ref in snapshot.held_back]
-        return {"values": encoded, "refused": [ref.name for ref in refused], "held_back": held_back}
+        return {"values": encoded, "refused": [ref.name for ref in rejected], "held_back": held_back}
 
     def _record_read(self, service: str, values: Mapping[str, Secret]) -> None:
         def copy_values(store: Store, terms: Terms) -> Flow[PartialValues[Secret]]:
@@ -88,14 +88,14 @@ class Responder:
             copy.wipe()
 
     def _record_rejection(self, refs: Sequence[Ref]) -> None:
-        def refuse(store: Store, terms: Terms) -> Flow[None]:
+        def reject(store: Store, terms: Terms) -> Flow[None]:
             yield from ()
             raise AccessDeniedError("not forwarded")
 
         if refs and not refs[0].service.startswith(VARIABLES):  # the other side goes on to ask for the entries
             with suppress(AccessDeniedError):
                 names = [ref.name for ref in refs]
-                blocking.run(self._audited.administer(Verb.GET_MANY, refuse, refs[0].service, *names))
+                blocking.run(self._audited.administer(Verb.GET_MANY, reject, refs[0].service, *names))
 
 
 def _format_expiry(value: Secret) -> str | None:

@@ -68,9 +68,9 @@ def split_ssh_arguments(words: Sequence[str], with_value: Collection[str] = ()) 
     Args:
         with_value: the long options that take a value.
     """
-    own: list[str] = []
+    own_arguments: list[str] = []
     options: list[str] = []
-    letters, host, rest = "", None, list(words)
+    flags, host, rest = "", None, list(words)
     while rest:
         word = rest[0]
         if word == "--" and host is not None:
@@ -78,18 +78,18 @@ def split_ssh_arguments(words: Sequence[str], with_value: Collection[str] = ()) 
             break
         if word.startswith("--") or word == "-h":
             count = 2 if word in with_value else 1
-            own += [] if word == "--" else rest[:count]
+            own_arguments += [] if word == "--" else rest[:count]
         elif word.startswith("-") and word != "-":
             at = next((at for at, letter in enumerate(word) if letter in _WITH_VALUE), len(word))
             count = 2 if at == len(word) - 1 else 1
             options += rest[:count]
-            letters += word[1 : at + 1]
+            flags += word[1 : at + 1]
         elif host is None:
             host, count = word, 1
         else:
             break
         del rest[:count]
-    return SshArguments(own, options, letters, host, rest)
+    return SshArguments(own_arguments, options, flags, host, rest)
 
 
 def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig | None:

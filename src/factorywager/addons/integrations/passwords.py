@@ -138,8 +138,8 @@ class Passwords:
     def _list_foreign(self, service: str, user: str | None = None) -> Flow[list[Foreign]]:
         if not service:
             return []  # python-keyring's entries have one
-        there = yield from self._operations.list_foreign(service)
-        return [entry for entry in there if entry.writer == _WRITER and user in (None, entry.name)]
+        foreign = yield from self._operations.list_foreign(service)
+        return [entry for entry in foreign if entry.writer == _WRITER and user in (None, entry.name)]
 
 
 def reject_deletion(operations: Operations, ref: Ref) -> StoreError:

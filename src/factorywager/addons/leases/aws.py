@@ -237,7 +237,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         }
 
     def _translate_error(self, answer: RestResponse) -> FactoryWagerError:
-        said = f"{answer.kind}: {answer.message}"
+        error_text = f"{answer.kind}: {answer.message}"
         words = {
             "what": self._description,
             "role": self._role,
@@ -248,7 +248,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         if self._is_stored:
             words["key"] = words["again"] = "store a valid access key in the secret that `auth.key` refers to"
         for pattern, kind, message, hint in _STS_ERRORS:
-            if re.search(pattern, said):
+            if re.search(pattern, error_text):
                 return kind(message.format_map(words), hint=hint.format_map(words))
         return PlatformError(
             f"AWS rejected the request for a {self._description}",
@@ -259,9 +259,9 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
 
 def _get_session_name(environment: Mapping[str, str]) -> str:
     """Whose session it is, for CloudTrail.  Policies may demand a certain name, which AWS's variable has."""
-    said = environment.get("AWS_ROLE_SESSION_NAME")
-    if said:
-        return said
+    configured = environment.get("AWS_ROLE_SESSION_NAME")
+    if configured:
+        return configured
     from getpass import getuser
     from socket import gethostname
 

@@ -49,22 +49,22 @@ class AzureLeaseIssuer(ExpiringLeaseIssuer):
             error.hint = "wait for the token to expire; Azure sets its lifetime"
             raise
 
-    def _error(self, refusal: LoginRejection) -> FactoryWagerError:
+    def _error(self, rejection: LoginRejection) -> FactoryWagerError:
         error: FactoryWagerError
-        if not _NO_RESOURCE.isdisjoint((refusal.kind, refusal.code)):
+        if not _NO_RESOURCE.isdisjoint((rejection.kind, rejection.code)):
             error = ArgumentValueError(
                 f"Azure resource {self._resource} not found in your tenant",
                 hint="fix `resource` in factorywager.toml, for example https://management.azure.com",
             )
-        elif refusal.code == _SECRET_EXPIRED:
+        elif rejection.code == _SECRET_EXPIRED:
             what = "the client secret of AZURE_CLIENT_ID has expired"
             error = AuthenticationError(
                 what, hint="create a new client secret with `az ad app credential reset`", store=STORE
             )
-        elif refusal.code and not refusal.kind:
+        elif rejection.code and not rejection.kind:
             what = "your `az` session has expired, or is not sufficient for this resource"
             error = AuthenticationError(what, hint=f"run `az login --scope {self._resource}{_SCOPE}`", store=STORE)
         else:
-            error = make_login_error(refusal)
-        error.native = refusal.code or None
+            error = make_login_error(rejection)
+        error.native = rejection.code or None
         return error

@@ -55,14 +55,14 @@ class CommandLeaseIssuer:
         finished = yield from self._run("obtain", key, terms)
         if finished.status:
             raise self._exit_error("obtain", finished.status)
-        said = self._parse_output("obtain", finished)
-        values = said.get("values")
+        output = self._parse_output("obtain", finished)
+        values = output.get("values")
         if not isinstance(values, dict) or not all(isinstance(each, str) for each in values.values()):
             raise CorruptError(
                 f"{self._argv[0]} did not print credentials: expected a `values` object of strings", hint=_PROTOCOL_HINT
             )
         kept = Secret(dumps({**loads(key.reveal()), "values": values}))
-        return LeaseGrant({name: Secret(text) for name, text in values.items()}, kept, self._parse_seconds(said))
+        return LeaseGrant({name: Secret(text) for name, text in values.items()}, kept, self._parse_seconds(output))
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         finished = yield from self._run("renew", key, terms)
@@ -81,15 +81,15 @@ class CommandLeaseIssuer:
     def _parse_output(self, verb: str, finished: ProcessResult) -> Mapping[str, Any]:
         """The document that it printed."""
         try:
-            said = loads(finished.output or b"{}")
+            output = loads(finished.output or b"{}")
         except (ValueError, RecursionError):
-            said = None
-        if not isinstance(said, dict):
+            output = None
+        if not isinstance(output, dict):
             raise CorruptError(f"`{self._argv[0]} {verb}` did not print a JSON object", hint=_PROTOCOL_HINT)
-        return said
+        return output
 
-    def _parse_seconds(self, said: Mapping[str, Any]) -> float | None:
-        found = said.get("seconds")
+    def _parse_seconds(self, output: Mapping[str, Any]) -> float | None:
+        found = output.get("seconds")
         if found is None:
             return None
         if isinstance(found, bool) or not isinstance(found, int | float) or not found > 0:

@@ -130,9 +130,9 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         finally:
             found.wipe()
         installation = yield from self._find_installation(signed, terms)
-        asked = {name: self._config[name] for name in ("repositories", "permissions") if name in self._config}
+        request = {name: self._config[name] for name in ("repositories", "permissions") if name in self._config}
         url = f"/app/installations/{installation['id']}/access_tokens"
-        answer = yield from self._ask("POST", url, signed, terms, asked)
+        answer = yield from self._ask("POST", url, signed, terms, request)
         if answer.status == 422:
             raise self._permission_error(answer, installation.get("permissions") or {})
         if answer.status != 201:
@@ -159,9 +159,9 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         return answer.body
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
-        said = loads(key.reveal())
-        if isinstance(said, int):
-            left = said - int(time.time())
+        key_data = loads(key.reveal())
+        if isinstance(key_data, int):
+            left = key_data - int(time.time())
             if left > 0:
                 raise UnrevokedError(
                     f"`fw run` was killed while GitHub was issuing the token, which may stay valid for "
@@ -169,13 +169,13 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
                     hint="to revoke the token now, suspend the app's installation on GitHub",
                 )
             return
-        while time.time() < said["at"] + _TOKEN_LIFETIME:
-            answer = yield from self._ask("DELETE", "/installation/token", said["token"], terms)
+        while time.time() < key_data["at"] + _TOKEN_LIFETIME:
+            answer = yield from self._ask("DELETE", "/installation/token", key_data["token"], terms)
             if answer.status == 204:
                 return
             if answer.status != 401:
                 raise self._translate_error(answer)
-            if time.time() >= said["at"] + _PROPAGATION_DELAY:
+            if time.time() >= key_data["at"] + _PROPAGATION_DELAY:
                 return  # it has ended
             yield Pause(1)
 
@@ -198,10 +198,10 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
                     raise
                 return GitHubAnswer(0, {}, Headers({}), error)
             try:
-                said = loads(reply.body or b"{}")
+                document = loads(reply.body or b"{}")
             except ValueError:
-                said = None
-            return GitHubAnswer(reply.status, said if isinstance(said, dict) else {}, reply.headers)
+                document = None
+            return GitHubAnswer(reply.status, document if isinstance(document, dict) else {}, reply.headers)
 
         return (yield from send_with_retries(send, terms.deadline, self._translate_error, self._quiet))[0]
 
@@ -250,7 +250,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             hint="check `server` in factorywager.toml and your proxy settings",
         )
 
-    def _permission_error(self, answer: GitHubAnswer, has: Mapping[str, str]) -> StoreError:
+    def _permission_error(self, answer: GitHubAnswer, granted: Mapping[str, str]) -> StoreError:
         """Return the error for requesting more permissions than the installation has."""
         app, account = self._config["app"], self._config["account"]
         if "repositor" in answer.message:
@@ -262,7 +262,9 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             )
         wanted = self._config.get("permissions", {})
         beyond = {
-            name: level for name, level in wanted.items() if _rank_permission(level) > _rank_permission(has.get(name))
+            name: level
+            for name, level in wanted.items()
+            if _rank_permission(level) > _rank_permission(granted.get(name))
         } or wanted
         return AccessDeniedError(
             f"GitHub App {app} lacks these permissions on {account}: "

@@ -70,8 +70,8 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         path = f"/v1/projects/-/serviceAccounts/{quote(self._account, safe='@')}:generateAccessToken"
-        asked = {"scope": self._scopes, "lifetime": f"{self._lifetime}s"}
-        answer = yield from self._api.ask("POST", path, terms, asked)
+        request = {"scope": self._scopes, "lifetime": f"{self._lifetime}s"}
+        answer = yield from self._api.ask("POST", path, terms, request)
         if answer.kind == "INVALID_ARGUMENT":
             raise self._invalid_request_error()
         if not answer.ok:

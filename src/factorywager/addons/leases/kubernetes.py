@@ -67,23 +67,23 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
         return self._key({**where, "name": f"factorywager-lease-{os.urandom(8).hex()}"}, self._lifetime)
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
-        said = loads(key.reveal())
-        cluster = Kubectl(said["context"])
-        metadata = {"name": said["name"], "labels": {"app.kubernetes.io/managed-by": "factorywager"}}
-        made = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": "Opaque"}
-        found, reason = yield from cluster.call("create", _get_secrets_path(said), terms, made)
+        key_data = loads(key.reveal())
+        cluster = Kubectl(key_data["context"])
+        metadata = {"name": key_data["name"], "labels": {"app.kubernetes.io/managed-by": "factorywager"}}
+        manifest = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": "Opaque"}
+        found, reason = yield from cluster.call("create", _get_secrets_path(key_data), terms, manifest)
         self._is_unbound = reason == "Forbidden"
         if reason is not None and not self._is_unbound:
-            raise self._translate_error(reason, said["namespace"])
+            raise self._translate_error(reason, key_data["namespace"])
         spec: dict[str, Any] = {"audiences": self._config.get("audiences", []), "expirationSeconds": self._lifetime}
         if found is not None:
             uid = found["metadata"]["uid"]
-            spec["boundObjectRef"] = {"kind": "Secret", "apiVersion": "v1", "name": said["name"], "uid": uid}
-        asked = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": spec}
-        url = f"{_get_namespace_path(said)}/serviceaccounts/{quote(self._config['account'], safe='')}/token"
-        answer, reason = yield from cluster.call("create", url, terms, asked)
+            spec["boundObjectRef"] = {"kind": "Secret", "apiVersion": "v1", "name": key_data["name"], "uid": uid}
+        request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": spec}
+        url = f"{_get_namespace_path(key_data)}/serviceaccounts/{quote(self._config['account'], safe='')}/token"
+        answer, reason = yield from cluster.call("create", url, terms, request)
         if answer is None:
-            raise self._translate_error(reason or "", said["namespace"])
+            raise self._translate_error(reason or "", key_data["namespace"])
         try:
             # the time that the cluster has granted; the end is by its clock, which may differ from this one
             token, seconds = answer["status"]["token"], float(answer["spec"]["expirationSeconds"])
@@ -93,39 +93,39 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
                 hint="check the cluster's version with `kubectl version`",
             ) from None
         granted = self._build_grant({"token": token}, seconds)
-        return granted if self._is_unbound else granted._replace(key=self._key(said, seconds))
+        return granted if self._is_unbound else granted._replace(key=self._key(key_data, seconds))
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
-        said = loads(key.reveal())
-        if isinstance(said, int):
+        key_data = loads(key.reveal())
+        if isinstance(key_data, int):
             yield from super().revoke(key, terms)
         elif not self._is_unbound:
             try:
-                yield from self._delete(said, terms)
+                yield from self._delete(key_data, terms)
             except StoreError:
-                if said["ends"] > time.time():
+                if key_data["ends"] > time.time():
                     raise
 
-    def _delete(self, said: Mapping[str, Any], terms: Terms) -> Flow[None]:
-        cluster = Kubectl(said["context"])
-        _, reason = yield from cluster.call("delete", f"{_get_secrets_path(said)}/{said['name']}", terms)
+    def _delete(self, key_data: Mapping[str, Any], terms: Terms) -> Flow[None]:
+        cluster = Kubectl(key_data["context"])
+        _, reason = yield from cluster.call("delete", f"{_get_secrets_path(key_data)}/{key_data['name']}", terms)
         if reason == "NotFound":  # it has been deleted, or this is another cluster
-            if (yield from cluster.resolve_context(terms)).server != said["server"]:
+            if (yield from cluster.resolve_context(terms)).server != key_data["server"]:
                 raise PlatformError(
-                    f"the kubectl context {said['context']} now points to a different cluster",
-                    hint=f"set KUBECONFIG to the configuration that you used for {said['server']}",
+                    f"the kubectl context {key_data['context']} now points to a different cluster",
+                    hint=f"set KUBECONFIG to the configuration that you used for {key_data['server']}",
                 )
         elif reason == "Forbidden":
             raise AccessDeniedError(
-                f"permission denied to delete Secrets in namespace {said['namespace']}, so the token stays valid "
+                f"permission denied to delete Secrets in namespace {key_data['namespace']}, so the token stays valid "
                 f"until it expires",
                 hint="grant the `delete` verb on secrets in that namespace",
             )
         elif reason is not None:
             raise translate(reason)
 
-    def _key(self, said: Mapping[str, Any], seconds: float) -> Secret:
-        return Secret(dumps({**said, "ends": int(time.time() + seconds)}))
+    def _key(self, key_data: Mapping[str, Any], seconds: float) -> Secret:
+        return Secret(dumps({**key_data, "ends": int(time.time() + seconds)}))
 
     def _translate_error(self, reason: str, namespace: str) -> FactoryWagerError:
         account = self._config["account"]
@@ -144,9 +144,9 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
         return translate(reason)
 
 
-def _get_namespace_path(said: Mapping[str, Any]) -> str:
-    return f"/api/v1/namespaces/{quote(said['namespace'], safe='')}"
+def _get_namespace_path(key_data: Mapping[str, Any]) -> str:
+    return f"/api/v1/namespaces/{quote(key_data['namespace'], safe='')}"
 
 
-def _get_secrets_path(said: Mapping[str, Any]) -> str:
-    return f"{_get_namespace_path(said)}/secrets"
+def _get_secrets_path(key_data: Mapping[str, Any]) -> str:
+    return f"{_get_namespace_path(key_data)}/secrets"

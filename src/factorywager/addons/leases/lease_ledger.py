@@ -81,31 +81,31 @@ class LeaseLedger:
 
     def add(self, lease: LeaseRecord, key: Secret) -> Flow[LeaseJournal]:
         """Record a lease that this process is about to obtain."""
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         try:
             if self._holder is None:
-                path = _get_lock_path(ledger.records, f"run-{os.urandom(8).hex()}")
-                self._holder = path, (yield Work(partial(_acquire_lock, path), ledger.records.terms().deadline))
+                path = _get_lock_path(writer.records, f"run-{os.urandom(8).hex()}")
+                self._holder = path, (yield Work(partial(_acquire_lock, path), writer.records.terms().deadline))
             lease = lease._replace(holder=os.path.basename(self._holder[0]))
-            return (yield from ledger.begin([lease], {_KEY: key}, int(time.time())))
+            return (yield from writer.begin([lease], {_KEY: key}, int(time.time())))
         finally:
-            ledger.close()
+            writer.close()
 
     def replace_key(self, journal: LeaseJournal, key: Secret) -> Flow[None]:
         """Replace the key that revokes a lease."""
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         try:
-            yield from ledger.save_value(journal, _KEY, Secret(key.bytes))
+            yield from writer.save_value(journal, _KEY, Secret(key.bytes))
         finally:
-            ledger.close()
+            writer.close()
 
     def forget(self, *journals: LeaseJournal) -> Flow[None]:
         """Forget leases that have ended."""
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         try:
-            yield from ledger.drop(*journals)
+            yield from writer.drop(*journals)
         finally:
-            ledger.close()
+            writer.close()
 
     def revoke(self, journal: LeaseJournal, terms: Terms) -> Flow[None]:
         """Revoke a lease, whichever run has it, and forget it.
@@ -117,12 +117,12 @@ class LeaseLedger:
         key = yield from (yield from self._open_reader()).read_saved(journal, _KEY)
         if key is None:
             raise NotFoundError("the lease is no longer active")
-        lender: LeaseIssuer = create_lease_issuer(journal.items[0], self._environment)
+        issuer: LeaseIssuer = create_lease_issuer(journal.items[0], self._environment)
         try:
-            yield from lender.revoke(key, terms)
+            yield from issuer.revoke(key, terms)
         finally:
             key.wipe()
-            lender.close()
+            issuer.close()
         yield from self.forget(journal)
 
     def revoke_orphaned(self, terms: Terms) -> Flow[list[tuple[LeaseJournal, StoreError | None]]]:

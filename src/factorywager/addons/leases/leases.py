@@ -31,9 +31,9 @@ class _ActiveLease:
         due: when it is to be renewed; ``None`` for never.
     """
 
-    def __init__(self, journal: LeaseJournal, lender: LeaseIssuer, key: Secret) -> None:
+    def __init__(self, journal: LeaseJournal, issuer: LeaseIssuer, key: Secret) -> None:
         self.journal = journal
-        self.issuer = lender
+        self.issuer = issuer
         self.key = key
         self.values: Mapping[str, Secret] = {}
         self.ends: float | None = None
@@ -80,28 +80,28 @@ class LeaseManager:
         Raises:
             StoreError, ArgumentError: it cannot be obtained.
         """
-        held = self._held.get(lease.source) or (yield from self._obtain_new(lease, deadline, auth))
-        return held.values
+        active = self._held.get(lease.source) or (yield from self._obtain_new(lease, deadline, auth))
+        return active.values
 
     def _obtain_new(self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None) -> Flow[_ActiveLease]:
         if not self._held:
             yield from self._clean()
         terms = Terms(deadline, self._operations.interactive)
-        lender = create_lease_issuer(lease, self._environment, auth)
-        key = yield from lender.begin(terms)
-        held = _ActiveLease((yield from self._ledger.add(lease, key)), lender, key)
-        self._held[lease.source] = held  # from here on it is given back, whatever happens
+        issuer = create_lease_issuer(lease, self._environment, auth)
+        key = yield from issuer.begin(terms)
+        active = _ActiveLease((yield from self._ledger.add(lease, key)), issuer, key)
+        self._held[lease.source] = active  # from here on it is given back, whatever happens
         try:
-            granted = yield from lender.obtain(key, terms)
+            granted = yield from issuer.obtain(key, terms)
             if granted.key is not key:
-                held.key = granted.key
-                yield from self._ledger.replace_key(held.journal, granted.key)
+                active.key = granted.key
+                yield from self._ledger.replace_key(active.journal, granted.key)
         except FactoryWagerError:
             yield from self._revoke(lease.source, self._held.pop(lease.source))
             raise
-        held.values = granted.values
-        held.set_lifetime(granted.seconds)
-        return held
+        active.values = granted.values
+        active.set_lifetime(granted.seconds)
+        return active
 
     def _clean(self) -> Flow[None]:
         """Revoke the leases of runs that were killed."""
@@ -120,24 +120,24 @@ class LeaseManager:
             The sources of leases that end now.
         """
         ending = []
-        for source, held in list(self._held.items()):
+        for source, active in list(self._held.items()):
             now = _now()
-            if held.due is None or held.ends is None or now < held.due:
+            if active.due is None or active.ends is None or now < active.due:
                 continue
-            before, why = held.ends, "the issuer cannot renew it"
+            before, why = active.ends, "the issuer cannot renew it"
             try:
-                seconds = yield from held.issuer.renew(held.key, Terms(Deadline(_TIMEOUT), False))
+                seconds = yield from active.issuer.renew(active.key, Terms(Deadline(_TIMEOUT), False))
             except StoreError as error:
                 why = error.message
             else:
                 if seconds is not None:
-                    held.set_lifetime(seconds)
-            if held.ends > before + 1:  # servers count whole seconds
+                    active.set_lifetime(seconds)
+            if active.ends > before + 1:  # servers count whole seconds
                 continue
             left = before - _now()
-            held.due = now + max(left, 0.0) / 2
+            active.due = now + max(left, 0.0) / 2
             if left < _EXPIRY_MARGIN:
-                held.due = None
+                active.due = None
                 ending.append(source)
                 self.report(f"lease {source} is about to expire: {why}; {advice}")
         return ending
@@ -145,7 +145,7 @@ class LeaseManager:
     def seconds_until_renewal(self) -> float:
         """Seconds until `renew` is to be called: only a few, because the clock that counts them stops while the machine
         sleeps."""
-        due = [held.due for held in list(self._held.values()) if held.due is not None]
+        due = [active.due for active in list(self._held.values()) if active.due is not None]
         return max(min([*due, _now() + _MAX_SLEEP]) - _now(), 0.0)
 
     def revoke_all(self) -> Flow[None]:
@@ -157,25 +157,25 @@ class LeaseManager:
 
     def retire(self, source: str) -> None:
         """Mark a lease to be replaced on next use. `revoke_retired` revokes the old one."""
-        held = self._held.pop(source, None)
-        if held is not None:
-            self._retired.append((source, held))
+        active = self._held.pop(source, None)
+        if active is not None:
+            self._retired.append((source, active))
 
     def revoke_retired(self) -> Flow[None]:
         """Revoke the leases that no program needs any more."""
         while self._retired:
             yield from self._revoke(*self._retired.pop())
 
-    def _revoke(self, source: str, held: _ActiveLease) -> Flow[None]:
+    def _revoke(self, source: str, active: _ActiveLease) -> Flow[None]:
         try:
             with suppress(UnrevokedError):  # the guide says so, and saying it at each run would help nobody
-                yield from held.issuer.revoke(held.key, Terms(Deadline(_TIMEOUT), False))
-            yield from self._ledger.forget(held.journal)
+                yield from active.issuer.revoke(active.key, Terms(Deadline(_TIMEOUT), False))
+            yield from self._ledger.forget(active.journal)
         except StoreError as error:
             self.report(f"could not revoke lease {source}: {error}; {_CLEANUP_HINT}")
         finally:
-            held.issuer.close()
-            for value in (*held.values.values(), held.key):
+            active.issuer.close()
+            for value in (*active.values.values(), active.key):
                 value.wipe()
 
 

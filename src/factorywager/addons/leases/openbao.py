@@ -80,12 +80,12 @@ class OpenBaoLeaseIssuer:
             )
         _require_success(answer)
         values = {name: each if isinstance(each, str) else dumps(each) for name, each in answer.data.items()}
-        lasts = answer.body.get("lease_duration")
+        duration = answer.body.get("lease_duration")
         if answer.body.get("lease_id"):
             self._leases.append(answer.body["lease_id"])
         if isinstance(answer.body.get("auth"), dict):
             values["token"] = _get_token(answer)
-            lasts = answer.body["auth"].get("lease_duration")
+            duration = answer.body["auth"].get("lease_duration")
             self._tokens.append(values["token"])
             if answer.body["auth"].get("orphan"):
                 yield from self._revoke_token(values["token"], terms)
@@ -93,7 +93,7 @@ class OpenBaoLeaseIssuer:
                     f"{path} issues orphan tokens, which would outlive the lease",
                     hint="set orphan=false in the role",
                 )
-        seconds = min(lasts, TOKEN_TTL) if isinstance(lasts, int) and lasts > 0 else TOKEN_TTL
+        seconds = min(duration, TOKEN_TTL) if isinstance(duration, int) and duration > 0 else TOKEN_TTL
         return LeaseGrant({name: Secret(text) for name, text in values.items()}, key, seconds)
 
     def _format_debug_hint(self, path: str) -> str:
@@ -102,20 +102,20 @@ class OpenBaoLeaseIssuer:
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         with suppress(StoreError):  # the user's own token: everything that it has created ends with it
             yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}")
-        lasts = [
+        durations = [
             _get_lease_duration(
                 (yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, _RENEW_BODY, token=key.reveal()))
             )
         ]
         for token in self._tokens:
-            lasts.append(
+            durations.append(
                 _get_lease_duration((yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}", token=token)))
             )
-        for lease in self._leases:
-            body = dumps({"lease_id": lease}).encode()
+        for lease_id in self._leases:
+            body = dumps({"lease_id": lease_id}).encode()
             answer = yield from self._session.ask("POST", "sys/leases/renew", terms, body, token=key.reveal())
-            lasts.append(_get_lease_duration(answer))
-        return min(lasts)
+            durations.append(_get_lease_duration(answer))
+        return min(durations)
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
         yield from self._revoke_token(key.reveal(), terms)
@@ -156,5 +156,5 @@ def _get_lease_duration(answer: OpenBaoResponse) -> float:
     if answer.status in (400, 403):
         raise AuthenticationError("the server rejected the renewal", store=STORE)
     found = _require_success(answer).body
-    lasts = (found.get("auth") or found).get("lease_duration")
-    return float(lasts) if isinstance(lasts, int) else 0.0
+    duration = (found.get("auth") or found).get("lease_duration")
+    return float(duration) if isinstance(duration, int) else 0.0

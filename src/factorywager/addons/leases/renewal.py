@@ -24,21 +24,21 @@ class LeaseRenewal:
     """Renews leases on a background thread until `end` revokes them.
 
     Args:
-        again: gives the command the values of new leases, restarting it if necessary; ``None`` if that is impossible.
+        refresh: gives the command the values of new leases, restarting it if necessary; ``None`` if that is impossible.
     """
 
-    def __init__(self, leases: LeaseManager, again: Callable[[], object] | None = None) -> None:
+    def __init__(self, leases: LeaseManager, refresh: Callable[[], object] | None = None) -> None:
         self.leases = leases
-        self._refresh = again
+        self._refresh = refresh
         self._ended = threading.Event()
         self._thread: threading.Thread | None = None
 
     @classmethod
     def open(
-        cls, operations: Operations, report: Callable[[str], None], again: Callable[[], object] | None
+        cls, operations: Operations, report: Callable[[str], None], refresh: Callable[[], object] | None
     ) -> LeaseRenewal:
         """Return the renewal for a new run, which has no leases yet; see `LeaseManager` for the arguments."""
-        return cls(LeaseManager(operations, os.environ, report), again)
+        return cls(LeaseManager(operations, os.environ, report), refresh)
 
     def begin(self) -> None:
         """Renew the leases from now on: the command is about to start."""

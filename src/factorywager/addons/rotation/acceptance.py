@@ -22,8 +22,8 @@ def wait_for_answer(driver: Driver, value: Secret, *, wanted: bool) -> Flow[bool
     """Whether the target accepts a value; it is asked until it gives the ``wanted`` answer, or had time for it."""
     if not driver.facts.answers:
         return wanted
-    patience, pauses = Deadline(driver.facts.patience), iter(_PAUSES)
-    while (accepted := (yield from driver.verify(value))) is not wanted and not patience.passed:
+    deadline, pauses = Deadline(driver.facts.patience), iter(_PAUSES)
+    while (accepted := (yield from driver.verify(value))) is not wanted and not deadline.passed:
         yield Pause(next(pauses, _PAUSES[-1]))
     return accepted
 

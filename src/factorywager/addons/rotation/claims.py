@@ -40,13 +40,13 @@ class RotationClaims:
     def __init__(
         self,
         operations: Operations,
-        ledger: JournalWriter[RotationRecord],
+        writer: JournalWriter[RotationRecord],
         journal: Journal[RotationRecord],
         *,
         force: bool,
     ) -> None:
         self._operations = operations.internally("a rotation's claim").declared()
-        self._ledger = ledger
+        self._ledger = writer
         self._identity = journal.identity
         self._force = force
         service, names = journal.items[0].service, journal.items[0].names
@@ -60,12 +60,12 @@ class RotationClaims:
             ConflictError: another machine has one of them.
         """
         for ref in self._refs:
-            said = _parse_claim((yield from self._operations.get_or_create(ref, self._build_claim)))
-            if not self._is_own(said) and (self._force or (yield from self._is_stale(said))):
+            claim = _parse_claim((yield from self._operations.get_or_create(ref, self._build_claim)))
+            if not self._is_own(claim) and (self._force or (yield from self._is_stale(claim))):
                 yield from self._operations.set(ref, self._build_claim())
-            elif not self._is_own(said):
+            elif not self._is_own(claim):
                 raise ConflictError(
-                    f"this secret is being rotated on {said.get('machine', 'another machine')}; nothing was changed",
+                    f"this secret is being rotated on {claim.get('machine', 'another machine')}; nothing was changed",
                     hint=f"wait for that rotation to finish, or, if the machine is gone, remove its lock with `fw "
                     f"delete --internal --service {ref.service} {ref.name}`",
                 )
@@ -77,8 +77,8 @@ class RotationClaims:
             ConflictError: a claim no longer belongs to this rotation.
         """
         for ref in self._refs:
-            held = yield from self._operations.get(ref)
-            if held is not None and self._is_own(_parse_claim(held)):
+            stored = yield from self._operations.get(ref)
+            if stored is not None and self._is_own(_parse_claim(stored)):
                 continue
             if not self._force:
                 raise ConflictError(
@@ -90,19 +90,19 @@ class RotationClaims:
     def release(self) -> Flow[None]:
         """Delete the claims that still belong to this rotation."""
         for ref in self._refs:
-            held = yield from self._operations.get(ref)
-            if held is not None and self._is_own(_parse_claim(held)):
+            stored = yield from self._operations.get(ref)
+            if stored is not None and self._is_own(_parse_claim(stored)):
                 yield from self._operations.delete(ref)
 
-    def _is_own(self, said: dict[str, Any]) -> bool:
-        return said.get("rotation") == self._identity
+    def _is_own(self, claim: dict[str, Any]) -> bool:
+        return claim.get("rotation") == self._identity
 
-    def _is_stale(self, said: dict[str, Any]) -> Flow[bool]:
+    def _is_stale(self, claim: dict[str, Any]) -> Flow[bool]:
         """Whether a claim is left from a rotation of this machine that was killed at its very end."""
-        if said.get("ledger") != self._machine_id:
+        if claim.get("ledger") != self._machine_id:
             return False
         open_ones = {each.identity for each in (yield from self._ledger.journals()) if each.unfinished}
-        return said.get("rotation") not in open_ones
+        return claim.get("rotation") not in open_ones
 
     @property
     def _machine_id(self) -> str:

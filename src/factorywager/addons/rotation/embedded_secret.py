@@ -58,12 +58,12 @@ def replace_credentials(text: str, login: Login, member: str | None = None) -> s
         ArgumentValueError: as `replace_secret`.
     """
     found = [access for access in find_logins(text) if access.is_certain and member in (None, access.name)]
-    own = [access for access in found if access.login.user in (None, login.user)] or found
-    if not own:
+    matching = [access for access in found if access.login.user in (None, login.user)] or found
+    if not matching:
         return replace_secret(Secret(text), Secret(login.password), member).reveal()
-    if len({access.login for access in own}) > 1:
-        raise ambiguous_secret_error([access.name for access in own])
-    return replace_login(text, own[0].login, login)
+    if len({access.login for access in matching}) > 1:
+        raise ambiguous_secret_error([access.name for access in matching])
+    return replace_login(text, matching[0].login, login)
 
 
 def _text(value: Secret) -> str:

@@ -88,11 +88,11 @@ def new_signing_key(pem: bytes) -> bytes:
     )
 
 
-def public_jwk(pem: bytes, like: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def public_jwk(pem: bytes, template: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
     """The public half of a private key, whose ``kid`` is its thumbprint, so that no two keys share one.
 
     Args:
-        like: a public key that the same programs read: of the two names that an algorithm has, its name is taken.
+        template: a public key that the same programs read: of the two names that an algorithm has, its name is taken.
 
     Raises:
         CorruptError: see `new_signing_key`.
@@ -113,7 +113,7 @@ def public_jwk(pem: bytes, like: Mapping[str, object] = MappingProxyType({})) ->
                 "kty": "OKP",
                 "crv": "Ed25519",
                 "x": _base64url(raw),
-                "alg": _ED25519[like.get("alg") == _ED25519[1]],
+                "alg": _ED25519[template.get("alg") == _ED25519[1]],
             }
     return {"kid": thumbprint(jwk), "use": "sig", **jwk}
 

@@ -63,8 +63,8 @@ class RotationRecord(NamedTuple):
     @property
     def waits_until(self) -> int | None:
         """The time at which it can go on, in seconds since 1970; ``None`` if it does not wait."""
-        span = {RotationState.INSTALLED: self.settling, RotationState.DRAINING: self.overlap}.get(self.state)
-        return None if span is None else self.since + span
+        duration = {RotationState.INSTALLED: self.settling, RotationState.DRAINING: self.overlap}.get(self.state)
+        return None if duration is None else self.since + duration
 
     @property
     def touched(self) -> bool:

@@ -134,17 +134,17 @@ def is_revoked(status: int, body: bytes) -> bool | None:
     is unclear.
     """
     try:
-        said = json.loads(body or b"{}")
+        response = json.loads(body or b"{}")
     except ValueError:
-        said = {}
-    said = said if isinstance(said, dict) else {}
-    if "ok" in said:  # Slack answers 200 to everything
-        if said["ok"] is True:
-            return True if said.get("revoked") is True else None
-        return False if said.get("error") in _UNKNOWN_TO_SLACK else None
+        response = {}
+    response = response if isinstance(response, dict) else {}
+    if "ok" in response:  # Slack answers 200 to everything
+        if response["ok"] is True:
+            return True if response.get("revoked") is True else None
+        return False if response.get("error") in _UNKNOWN_TO_SLACK else None
     if 200 <= status < 300:
         return True
-    return False if status == 401 or (status == 400 and said.get("error") == "invalid_token") else None
+    return False if status == 401 or (status == 400 and response.get("error") == "invalid_token") else None
 
 
 _UNKNOWN_TO_SLACK: Final = ("invalid_auth", "token_revoked", "token_expired", "account_inactive")
@@ -247,9 +247,9 @@ def revoke(operations: Operations, issued: RevocableToken) -> Flow[bool]:
     revoked = is_revoked(reply.status, bytes(reply.body))
     if revoked is None:
         raise _unknown_outcome_error(at, reply.status)
-    patience = Deadline(_TIMEOUT)
+    deadline = Deadline(_TIMEOUT)
     while revoked and check is not None and (yield from _accepts(operations, at, check)):
-        if patience.passed:
+        if deadline.passed:
             raise PlatformError(
                 f"{at} accepted the revocation request, but the old value is still valid", hint="try again later"
             )

@@ -96,9 +96,9 @@ class Rotations:
         _check_no_open_rotation((yield from self.journals()), task)
         yield from (yield from self._open_reader()).check_writable()
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        held = yield from self._read_values(task)
-        accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
-        yield from _check_target(driver, held[0])
+        stored = yield from self._read_values(task)
+        accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
+        yield from _check_target(driver, stored[0])
         return accepted
 
     def find_copies(self, task: RotationTask) -> Flow[list[EntryCopy]]:
@@ -142,12 +142,12 @@ class Rotations:
                 as it was.
             StoreError: it was interrupted, and has to be resumed or undone.
         """
-        ledger = yield from self._open_writer()
-        _check_no_open_rotation((yield from ledger.drop_expired(self._now)), task)
+        writer = yield from self._open_writer()
+        _check_no_open_rotation((yield from writer.drop_expired(self._now)), task)
         driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
-        held = yield from self._read_values(task)
-        accepted = not driver.facts.answers or (yield from driver.verify(held[0]))
-        yield from _check_target(driver, held[0])
+        stored = yield from self._read_values(task)
+        accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
+        yield from _check_target(driver, stored[0])
         rotated = RotationRecord(
             service=task.ref.service,
             names=(task.ref.name, *task.also),
@@ -163,9 +163,9 @@ class Rotations:
         )
         if task.leaked:
             yield from leaks.record_leaks(self._operations, {task.ref: "reported by hand"}, self._now)
-        kept = {f"old/{number}": value for number, value in enumerate(held)}
-        journal = yield from ledger.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
-        machine = RotationMachine(self._operations, ledger, journal, driver, self._now)
+        kept = {f"old/{number}": value for number, value in enumerate(stored)}
+        journal = yield from writer.begin([rotated], kept, self._now, (yield from self._choose_owners(rotated)))
+        machine = RotationMachine(self._operations, writer, journal, driver, self._now)
         return (yield from self._run_machine(machine, machine.run_forward()))
 
     def resume(
@@ -181,8 +181,8 @@ class Rotations:
             ConflictError, StoreError: as `rotate`.
         """
         machine = yield from self._machine(journal, waits=waits, force=force)
-        back = machine.journal.stage is Stage.UNDOING
-        return (yield from self._run_machine(machine, machine.roll_back() if back else machine.run_forward()))
+        is_undoing = machine.journal.stage is Stage.UNDOING
+        return (yield from self._run_machine(machine, machine.roll_back() if is_undoing else machine.run_forward()))
 
     def undo(self, journal: Journal[RotationRecord], *, force: bool = False) -> Flow[bool]:
         """Undo a rotation, even one that is done: the target accepts the old value again, and the entries have it.
@@ -233,15 +233,15 @@ class Rotations:
         return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
 
     def _machine(self, journal: Journal[RotationRecord], *, waits: bool, force: bool) -> Flow[RotationMachine]:
-        ledger = yield from self._open_writer()
-        now = {each.identity: each for each in (yield from ledger.journals())}  # another process may have gone on
+        writer = yield from self._open_writer()
+        now = {each.identity: each for each in (yield from writer.journals())}  # another process may have gone on
         if journal.identity not in now:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
         journal = now[journal.identity]
         (rotated,) = journal.items
-        yield from ledger.records.unlock(journal)
+        yield from writer.records.unlock(journal)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
-        return RotationMachine(self._operations, ledger, journal, driver, self._now, waits=waits, force=force)
+        return RotationMachine(self._operations, writer, journal, driver, self._now, waits=waits, force=force)
 
     def _run_machine(self, machine: RotationMachine, flow: Flow[None]) -> Flow[Journal[RotationRecord]]:
         """Run the state machine, and add the entry and helpful commands to any error."""
@@ -263,20 +263,20 @@ class Rotations:
             NotFoundError: one is missing.
             ArgumentValueError: a further entry does not hold the value.
         """
-        held = yield from self._operations.get_many(task.ref.service, [task.ref.name, *task.also])
+        stored = yield from self._operations.get_many(task.ref.service, [task.ref.name, *task.also])
         for name in (task.ref.name, *task.also):
-            if name not in held:
+            if name not in stored:
                 raise self._operations.missing(Ref(task.ref.service, name))
-        first = held[task.ref.name]
+        first = stored[task.ref.name]
         for name in task.also:
-            text = self._operations.text((task.ref.service, name), Secret(held[name].bytes))
+            text = self._operations.text((task.ref.service, name), Secret(stored[name].bytes))
             if not contains_secret(text, list_contained_secrets(first.reveal())):
                 raise self._operations.error(
                     ArgumentValueError,
                     f"this secret does not contain the value of {task.ref.name}",
                     Ref(task.ref.service, name),
                 )
-        return [held[name] for name in (task.ref.name, *task.also)]
+        return [stored[name] for name in (task.ref.name, *task.also)]
 
 
 def read_text_values(operations: Operations, service: str, *, everywhere: bool) -> Flow[dict[Ref, str]]:
@@ -286,8 +286,8 @@ def read_text_values(operations: Operations, service: str, *, everywhere: bool) 
         services |= {info.service for info in (yield from operations.list(None))}
     texts = {}
     for each in sorted(services):
-        held = yield from operations.unprompted().get_readable(each)
-        for name, value in held.items():
+        stored = yield from operations.unprompted().get_readable(each)
+        for name, value in stored.items():
             with suppress(CorruptError):
                 texts[Ref(each, name)] = value.reveal()
             value.wipe()
@@ -320,8 +320,8 @@ def _resume_or_undo_hint(rotated: RotationRecord) -> str:
     return f"run `{rotated.command('--resume')}` to finish it, or `{rotated.command('--undo')}` to undo it"
 
 
-def _or_default(given: int | None, usual: int) -> int:
-    return usual if given is None else given
+def _or_default(value: int | None, default: int) -> int:
+    return default if value is None else value
 
 
 def _error_context(rotated: RotationRecord) -> dict[str, str]:
@@ -338,7 +338,7 @@ def _find_hosts(text: str) -> set[str]:
 
 
 def record_revoked_values(
-    operations: Operations, ledger: JournalWriter[RotationRecord], machine: RotationMachine, now: int
+    operations: Operations, writer: JournalWriter[RotationRecord], machine: RotationMachine, now: int
 ) -> Flow[None]:
     """Record the values that a finished rotation has revoked, so that `scan` stops searching for them.
 
@@ -356,7 +356,7 @@ def record_revoked_values(
             if stage is Stage.UNDOING:
                 yield from leaks.clear_revocation(operations, ref)
             elif _is_old_value_revoked(machine):
-                old = yield from ledger.read_saved(machine.journal, f"old/{number}")
+                old = yield from writer.read_saved(machine.journal, f"old/{number}")
                 yield from leaks.record_revocation(operations, ref, [] if old is None else [old], now)
     except StoreError as error:  # the rotation itself is done
         warn(

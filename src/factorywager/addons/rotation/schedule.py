@@ -98,21 +98,21 @@ def plan_rotations(
     """
     outcomes = yield from resolver.resolve_all(names)
     # one that breaks a rule can be replaced, too, such as a token that has expired
-    there = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
+    present = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
     wipe_outcomes(outcomes)
-    dates = yield from resolver.find_due_dates(there)
+    dates = yield from resolver.find_due_dates(present)
     leaked = {leak.ref: leak for leak in leaks if leak.is_open}
     found = []
-    for name, outcome in there.items():
+    for name, outcome in present.items():
         declaration = outcome.declaration
-        says = declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
-        ref = (yield from _find_entry(resolver, declaration)) if says or names is not None else None
+        is_scheduled = declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
+        ref = (yield from _find_entry(resolver, declaration)) if is_scheduled or names is not None else None
         if ref is None:
             continue
         task = _build_task(resolver, declaration, ref)
         is_inherited = resolver.manifest.select_service(ref.service) != ref.service
-        person = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
-        planned = ScheduledRotation(name, ref, task, dates.get(name), person, declaration.window)
+        attention_reason = _INHERITED if is_inherited else _explain_needs_attention(declaration, task, allowed)
+        planned = ScheduledRotation(name, ref, task, dates.get(name), attention_reason, declaration.window)
         if declaration.on_leak == "due" and ref in leaked:
             due = DueDate("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
@@ -121,25 +121,25 @@ def plan_rotations(
 
 
 def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:
-    keeper = resolver.destination(declaration)
-    if keeper is None or keeper.operations.store is not resolver.operations.store:
+    destination = resolver.destination(declaration)
+    if destination is None or destination.operations.store is not resolver.operations.store:
         return None
-    for ref in keeper.list_refs(declaration):
-        if (yield from keeper.operations.exists(ref)):
+    for ref in destination.list_refs(declaration):
+        if (yield from destination.operations.exists(ref)):
             return ref
     return None
 
 
 def _build_task(resolver: Resolver, declaration: Declaration, ref: Ref) -> RotationTask | None:
-    said = dict(declaration.rotate or {})
-    driver, also = said.pop("driver", None), said.pop("also", ())
+    config = dict(declaration.rotate or {})
+    driver, also = config.pop("driver", None), config.pop("also", ())
     if driver is None:
         return None
     if declaration.field is not None and driver in DRIVERS and driver not in _WHOLE_ENTRY_DRIVERS:
-        said.setdefault("member", _pointer_to_member(declaration.field))
+        config.setdefault("member", _pointer_to_member(declaration.field))
     overlap = None if declaration.overlap is None else parse_seconds(declaration.overlap)
     directory = resolver.manifest.directory("secrets", declaration.variable) or resolver.project.root
-    return RotationTask(ref, driver, said, directory, also, overlap)
+    return RotationTask(ref, driver, config, directory, also, overlap)
 
 
 def _pointer_to_member(pointer: str) -> str:
@@ -164,7 +164,7 @@ def find_due_on_leak(resolver: Resolver) -> set[Ref]:
     """The entries that a manifest wants replaced as soon as they leak (``on_leak = "due"``)."""
     found: set[Ref] = set()
     for declaration in resolver.manifest.declarations.values():
-        keeper = resolver.destination(declaration) if declaration.on_leak == "due" else None
-        if keeper is not None and keeper.operations.store is resolver.operations.store:
-            found.update(keeper.list_refs(declaration))
+        destination = resolver.destination(declaration) if declaration.on_leak == "due" else None
+        if destination is not None and destination.operations.store is resolver.operations.store:
+            found.update(destination.list_refs(declaration))
     return found

@@ -38,7 +38,7 @@ class RotationMachine:
     def __init__(
         self,
         operations: Operations,
-        ledger: JournalWriter[RotationRecord],
+        writer: JournalWriter[RotationRecord],
         journal: Journal[RotationRecord],
         driver: Driver,
         now: int,
@@ -50,12 +50,12 @@ class RotationMachine:
         self.is_open = True
         self.is_overtaken = False
         self._operations = operations.declared()
-        self._ledger = ledger
+        self._ledger = writer
         self._driver = driver
         self._now = now
         self._waits = waits
         self._force = force
-        self._claims = RotationClaims(operations, ledger, journal, force=force)
+        self._claims = RotationClaims(operations, writer, journal, force=force)
 
     @property
     def rotated(self) -> RotationRecord:
@@ -82,10 +82,10 @@ class RotationMachine:
             yield from self._advance_to(RotationState.MINTED)
         if self.rotated.published:
             yield from self._reinstall_if_forgotten(new, old)
-        again = self.rotated.state is RotationState.INSTALLING
+        is_retry = self.rotated.state is RotationState.INSTALLING
         steps = {  # by state: the step to take, a flow that only runs when its turn comes, and the state after it
             RotationState.MINTED: (self._check_unchanged(new), RotationState.INSTALLING),
-            RotationState.INSTALLING: (self._install(new, old, again=again), RotationState.INSTALLED),
+            RotationState.INSTALLING: (self._install(new, old, again=is_retry), RotationState.INSTALLED),
             RotationState.INSTALLED: (self._check_accepted(new), RotationState.PUBLISHING),
             RotationState.PUBLISHING: (self._publish(new, back=False), RotationState.DRAINING),
             RotationState.DRAINING: (self._check_unused(), RotationState.REVOKING),
@@ -191,9 +191,9 @@ class RotationMachine:
                 new = yield from self._driver.mint(old, self.journal.identity)
             except (Exception, KeyboardInterrupt) as error:
                 # nothing was made if the target refused, if the entry has no place, and if no person has given a value
-                refusals = (ConflictError, AccessDeniedError, ArgumentValueError)
-                refused = self._driver.facts.by_hand or isinstance(error, refusals)
-                if refused and new is None:
+                rejection_types = (ConflictError, AccessDeniedError, ArgumentValueError)
+                rejected = self._driver.facts.by_hand or isinstance(error, rejection_types)
+                if rejected and new is None:
                     yield from self._drop()
                 raise
             yield from self._ledger.save_value(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
@@ -321,10 +321,10 @@ class RotationMachine:
         is_begun = rotated.touched and self.journal.stage is Stage.ACTING and not rotated.leaked
         if new is None or self._force or not (is_known and is_begun):
             return None
-        held = yield from self._operations.get(rotated.ref)
-        if held is None or held == new or held == (yield from self._read_old_value(0)):
+        stored = yield from self._operations.get(rotated.ref)
+        if stored is None or stored == new or stored == (yield from self._read_old_value(0)):
             return None
-        return held if (yield from self._driver.verify(held)) else None
+        return stored if (yield from self._driver.verify(stored)) else None
 
     def _check_unused(self) -> Flow[None]:
         """Check the entries before the old value ends: while both were valid, it may have been restored.
@@ -335,9 +335,9 @@ class RotationMachine:
         if not self._driver.facts.overlap:
             return
         rotated = self.rotated
-        held = yield from self._operations.get_many(rotated.service, rotated.names)
+        stored = yield from self._operations.get_many(rotated.service, rotated.names)
         for number, name in enumerate(rotated.names):
-            if held.get(name) == (yield from self._read_old_value(number)):
+            if stored.get(name) == (yield from self._read_old_value(number)):
                 hint = (
                     f"run `{rotated.command('--undo')}` to keep the old value, or restore the new value and resume "
                     f"the rotation"
@@ -352,12 +352,12 @@ class RotationMachine:
             ConflictError: an entry holds neither value; nothing was written.
         """
         rotated, changes = self.rotated, {}
-        held = yield from self._operations.get_many(rotated.service, rotated.names)
+        stored = yield from self._operations.get_many(rotated.service, rotated.names)
         for number, name in enumerate(rotated.names):
             old = yield from self._read_old_value(number)
             pair = [old, new if number == 0 else (yield from self._apply_to_copy(old, new))]
             before, after = reversed(pair) if back else pair
-            now = held.get(name)
+            now = stored.get(name)
             if now == after:
                 continue
             if now != before and not self._force:

@@ -123,9 +123,9 @@ class Sandbox:
             return [*self._tools.warnings, f"other projects' files are hidden in the sandbox: {format_paths(hidden)}"]
         return self._tools.warnings
 
-    def open_ports(self, project: Project, handed: Mapping[str, Any]) -> None:
+    def open_ports(self, project: Project, handover: Mapping[str, Any]) -> None:
         """Listen for the servers on this machine that ``hosts`` names.  The broker may start later than the command."""
-        self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handed)))
+        self.network.sockets.open_ports(list_loopback_ports(list_allowed_hosts(project.manifest, handover)))
 
     def wrap_program(self, program: Program, files: Sequence[str]) -> Program:
         """Return the launcher that starts a command with the sandbox's file system and network.

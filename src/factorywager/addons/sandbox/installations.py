@@ -75,8 +75,8 @@ _MAX_DEPTH: Final = 3  # levels between a program and the root of its installati
 
 def expand_path(path: str, variable: str = "") -> str:
     """Return the absolute path in a variable, or else `path` with a leading ``~`` or XDG variable expanded."""
-    if os.path.isabs(given := os.environ.get(variable, "")):
-        return given.rstrip("/")
+    if os.path.isabs(override := os.environ.get(variable, "")):
+        return override.rstrip("/")
     first, slash, rest = path.partition("/")
     if first in _XDG:
         return expand_path(_XDG[first], first[1:]) + slash + rest

@@ -23,11 +23,11 @@ _MAX_SHOWN: Final = 5
 _MAX_REPORT_BYTES: Final = 1 << 16
 
 
-def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mounts: Mounts) -> list[str]:
+def mount_network_files(ca_bundle_path: str, environment: Mapping[bytes, bytes], mounts: Mounts) -> list[str]:
     """Write the files that make clients resolve names through the broker and trust it; return bubblewrap's arguments.
 
     Args:
-        authorities: the path of the broker's CA bundle.  The files are written next to it, and removed with it.
+        ca_bundle_path: the path of the broker's CA bundle.  The files are written next to it, and removed with it.
     """
     switch = re.sub(rb"(?m)^\s*hosts:.*\n?", b"", _read_file("/etc/nsswitch.conf"))
     files = {
@@ -35,7 +35,7 @@ def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mo
         "/etc/resolv.conf": f"nameserver {NAME_SERVER}\nsearch .\n".encode(),
         "/etc/nsswitch.conf": b"hosts: files dns\n" + switch,
     }
-    bundle = _read_file(authorities)
+    bundle = _read_file(ca_bundle_path)
     stores = (list_distribution_bundles(), _merge_bundles), (list_keystores(environment), add_certificates)
     for paths, extend in stores:
         for path in dict.fromkeys(map(os.path.realpath, paths)):
@@ -44,7 +44,7 @@ def mount_network_files(authorities: str, environment: Mapping[bytes, bytes], mo
                 files[path] = extend(before, bundle)
     words = []
     for number, (path, data) in enumerate(files.items()):
-        source = os.path.join(os.path.dirname(authorities), f"system-{number}")
+        source = os.path.join(os.path.dirname(ca_bundle_path), f"system-{number}")
         with open(source, "wb") as file:
             file.write(data)
         words += ["--ro-bind", source, path]

@@ -179,8 +179,8 @@ class ProgramSearch:
                 self.withheld[path] = "seems to contain a secret"
                 return
             self._share(found, [real])
-        for named in _list_launched_programs(text, path):
-            self.add_program(named, is_trusted=not self.is_in_project(real))
+        for launched in _list_launched_programs(text, path):
+            self.add_program(launched, is_trusted=not self.is_in_project(real))
 
     def find_checkout(self, command: str) -> str | None:
         """Return the project that a script is in, as after `npm link`, if only the script itself is shared."""

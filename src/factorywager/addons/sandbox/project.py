@@ -183,12 +183,12 @@ class Workspace:
             for path in changed
             if path in self._files or (os.path.basename(path), now[path] or before.get(path)) not in unchanged
         ]
-        own = [path for path in changed if path in self._files or path.endswith(".toml")]
-        if own:
+        config_files = [path for path in changed if path in self._files or path.endswith(".toml")]
+        if config_files:
             warnings.append(
-                f"{format_paths(own)} changed while the sandbox ran; review the change, then run `fw allow`"
+                f"{format_paths(config_files)} changed while the sandbox ran; review the change, then run `fw allow`"
             )
-        if others := [path for path in changed if path not in own]:
+        if others := [path for path in changed if path not in config_files]:
             warnings.append(
                 f"{format_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
             )

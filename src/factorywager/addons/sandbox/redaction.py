@@ -86,8 +86,8 @@ def _redact_lines(text: str) -> str:
     """Redact INI, YAML and similar formats."""
     kept = []
     dropped_at = None  # the indentation of a dropped setting, whose continuation lines are dropped too
-    for whole in text.splitlines():
-        line = re.sub(r"(?:^|\s)[#;].*", "", whole).rstrip()
+    for raw_line in text.splitlines():
+        line = re.sub(r"(?:^|\s)[#;].*", "", raw_line).rstrip()
         indentation = len(line) - len(line.lstrip())
         if not line or (dropped_at is not None and indentation > dropped_at):
             continue

@@ -52,9 +52,9 @@ class SandboxedRun(BrokeredRun):
 
             raise PlatformError("--sandbox requires the `broker` extra", hint=format_extra_hint("broker"))
         self._session, self._options = session, options
-        sender, link = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
-        with sender, link:
-            self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=link)
+        sender, receiver = socket.socketpair()  # the broker loads its modules now, and gets the network's sockets later
+        with sender, receiver:
+            self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=receiver)
             from ..broker.network_sockets import MAX_DESCRIPTORS
             from . import Sandbox
 
@@ -150,10 +150,10 @@ def _check_options(options: Options) -> None:
         "--allow-disk": options.allow_disk,
         options.command[0]: options.command[0].startswith("@"),
     }
-    if given := [name for name, value in others.items() if value]:
+    if conflicting := [name for name, value in others.items() if value]:
         raise ArgumentValueError(
-            f"--sandbox cannot be used with {given[0]}: it takes no secrets or commands from the project",
-            hint=f"remove {given[0]}; to pass a variable from your shell, use `--give NAME`",
+            f"--sandbox cannot be used with {conflicting[0]}: it takes no secrets or commands from the project",
+            hint=f"remove {conflicting[0]}; to pass a variable from your shell, use `--give NAME`",
         )
     if any(name not in os.environ for name in options.give):
         raise ArgumentValueError(

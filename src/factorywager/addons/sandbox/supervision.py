@@ -41,13 +41,13 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
     Raises:
         NotStartedError: the sandbox or the program cannot be started.
     """
-    heard = {number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN} | {signal.SIGCHLD}
+    signals = {number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN} | {signal.SIGCHLD}
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     sandbox, job = _Sandbox(bubblewrap), _Job()
     try:
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, heard | _TERMINAL_STOPS)
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | _TERMINAL_STOPS)
         job.start(sandbox, program, mask)
-        status = job.wait(heard, supervisor)
+        status = job.wait(signals, supervisor)
     finally:
         sandbox.close()
         had_terminal = job.restore_terminal()
@@ -83,7 +83,9 @@ class _Sandbox:
     def open_namespaces(self, names: Sequence[str]) -> list[int]:
         """Open those of the sandbox's namespaces that this process is not in."""
         paths = [(f"/proc/{self._init}/ns/{name}", f"/proc/self/ns/{name}") for name in names]
-        return [os.open(its, os.O_RDONLY) for its, ours in paths if os.path.exists(ours) and _differ(its, ours)]
+        return [
+            os.open(theirs, os.O_RDONLY) for theirs, ours in paths if os.path.exists(ours) and _differ(theirs, ours)
+        ]
 
     def close(self) -> None:
         """Kill every process in the sandbox, and wait until they are gone (pid_namespaces(7))."""
@@ -117,7 +119,7 @@ class _Job:
         _join(sandbox.open_namespaces(["pid"]))  # applies to children only
         started = ExecStatusPipe()
 
-        def become() -> NoReturn:
+        def exec_child() -> NoReturn:
             try:
                 _join(namespaces)
                 os.chdir(directory)
@@ -132,22 +134,22 @@ class _Job:
                 started.fail(f"cannot enter the sandbox: {error.strerror}")
             started.exec_program(program, {}, mask)
 
-        self._pid = fork_child(become, bound=False)  # the sandbox ends with this process
+        self._pid = fork_child(exec_child, bound=False)  # the sandbox ends with this process
         try:
             started.wait(program)
         except NotStartedError:
             os.waitpid(self._pid, 0)  # until then the sandbox cannot end
             raise
 
-    def wait(self, heard: Collection[int], supervisor: int) -> int:
+    def wait(self, signals: Collection[int], supervisor: int) -> int:
         """Forward signals until the program ends, and return its status as waitpid(2) does."""
         while True:
-            about = signal.sigwaitinfo(heard)
-            if about.si_signo == signal.SIGCONT:
+            info = signal.sigwaitinfo(signals)
+            if info.si_signo == signal.SIGCONT:
                 self._resume()
-            elif about.si_signo != signal.SIGCHLD:
+            elif info.si_signo != signal.SIGCHLD:
                 with suppress(ProcessLookupError):
-                    (os.kill if about.si_pid == supervisor else os.killpg)(self._pid, about.si_signo)
+                    (os.kill if info.si_pid == supervisor else os.killpg)(self._pid, info.si_signo)
             pid, status = os.waitpid(self._pid, os.WNOHANG | os.WUNTRACED)
             if pid and os.WIFSTOPPED(status):
                 self._follow_stop(os.WSTOPSIG(status))

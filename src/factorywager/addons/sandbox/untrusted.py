@@ -102,13 +102,13 @@ def write_file(path: str, data: bytes, mode: int = 0o600) -> None:
 
 def move_aside(path: str) -> str:
     """Rename a file to an unused name that ends with `ASIDE_SUFFIX`, and return its new path."""
-    number, aside = 1, path + ASIDE_SUFFIX
-    while read_mode(aside):
+    number, saved_path = 1, path + ASIDE_SUFFIX
+    while read_mode(saved_path):
         number += 1
-        aside = f"{path}.{number}{ASIDE_SUFFIX}"
+        saved_path = f"{path}.{number}{ASIDE_SUFFIX}"
     with open_parent(path) as (directory, name):
-        os.rename(name, os.path.basename(aside), src_dir_fd=directory, dst_dir_fd=directory)
-    return aside
+        os.rename(name, os.path.basename(saved_path), src_dir_fd=directory, dst_dir_fd=directory)
+    return saved_path
 
 
 def remove_file(path: str) -> None:

@@ -96,13 +96,13 @@ class ArchiveSearch:
             target._replace(place="archive"), 0, text
         )
 
-    def search_in_memory(self, kind: str, target: ScanTarget, packed: bytes | bytearray) -> Steps[None]:
+    def search_in_memory(self, kind: str, target: ScanTarget, compressed: bytes | bytearray) -> Steps[None]:
         """Search what is in an archive in memory.
 
         .. versionadded:: 1.4
         """
         visit = _ArchiveWalk(self._scanner, self._findings, self._bounds)
-        yield from visit.unpack(kind, target, io.BytesIO(packed), 1)
+        yield from visit.unpack(kind, target, io.BytesIO(compressed), 1)
 
 
 class _ArchiveWalk:

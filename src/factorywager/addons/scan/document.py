@@ -169,8 +169,8 @@ def _describe_path_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
         yield "everything older than --since"
 
 
-def _count_by_reason(one: str, more: str, things: Sequence[Mapping[str, Any]]) -> Iterator[str]:
-    reasons = Counter(_reason(each["why"]) for each in things)
+def _count_by_reason(one: str, more: str, items: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+    reasons = Counter(_reason(each["why"]) for each in items)
     others = sum(number for _, number in reasons.most_common()[_MAX_REASONS:])
     for reason, number in reasons.most_common(_MAX_REASONS):
         yield f"{number:,} {one if number == 1 else more} ({reason})"

@@ -27,8 +27,8 @@ _MAX_STRING_SIZE: Final = 16 << 20  # bytes of a string; most have a few KB
 class PgDumpChunks(io.RawIOBase):
     """Reads a table's data or a large object, which the dump stores in length-prefixed chunks."""
 
-    def __init__(self, ahead: LookaheadReader) -> None:
-        self._ahead = ahead
+    def __init__(self, reader: LookaheadReader) -> None:
+        self._ahead = reader
         self._left = 0
         self._ended = False
 
@@ -46,17 +46,17 @@ class PgDumpChunks(io.RawIOBase):
 
 def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]]:
     """The compressed data in what `pg_dump --format=custom` writes."""
-    ahead = LookaheadReader(raw)
+    reader = LookaheadReader(raw)
     number = 0
     while True:
-        found = _PIECE.search(ahead.rest)
+        found = _PIECE.search(reader.rest)
         if found is not None:
             number += 1
-            ahead.rest = ahead.rest[found.start() :]
-            yield f"data {number}", PgDumpChunks(ahead)
+            reader.rest = reader.rest[found.start() :]
+            yield f"data {number}", PgDumpChunks(reader)
             continue
-        ahead.rest = ahead.rest[-_WIDTH - 4 :]
-        if not ahead.more():
+        reader.rest = reader.rest[-_WIDTH - 4 :]
+        if not reader.more():
             return
 
 
@@ -66,34 +66,37 @@ def iter_redis_strings(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
     Raises:
         ValueError: too much only begins like one.
     """
-    ahead = LookaheadReader(raw)
-    number = at = in_vain = 0
+    reader = LookaheadReader(raw)
+    number = at = wasted_bytes = 0
     while True:
-        at = ahead.rest.find(_MARK, at)
+        at = reader.rest.find(_MARK, at)
         if at < 0 or at > _DISCARD_AFTER:
-            ahead.rest = ahead.rest[at:] if at > 0 else b""
+            reader.rest = reader.rest[at:] if at > 0 else b""
             at = 0
-            if not ahead.rest and not ahead.more():
+            if not reader.rest and not reader.more():
                 return
             continue
-        ahead.has(at + _MAX_HEADER_SIZE)
-        found = _STRING.match(ahead.rest, at)
+        reader.has(at + _MAX_HEADER_SIZE)
+        found = _STRING.match(reader.rest, at)
         at += 1
-        if found is None or not 0 < (packed := _size(found[1])) < (size := _size(found[2])) <= _MAX_STRING_SIZE:
+        if (
+            found is None
+            or not 0 < (compressed_size := _size(found[1])) < (size := _size(found[2])) <= _MAX_STRING_SIZE
+        ):
             continue
-        end = found.end() + packed
-        if not ahead.has(end):
+        end = found.end() + compressed_size
+        if not reader.has(end):
             continue
-        with memoryview(ahead.rest)[found.end() : end] as data:
+        with memoryview(reader.rest)[found.end() : end] as data:
             text = decompress_lzf(data, size)
         if len(text) == size:
             number += 1
-            ahead.rest = ahead.rest[end:]
+            reader.rest = reader.rest[end:]
             at = 0
             yield f"string {number}", io.BytesIO(text)
         else:
-            in_vain += len(text)
-            if in_vain > _MAX_WASTED_BYTES:
+            wasted_bytes += len(text)
+            if wasted_bytes > _MAX_WASTED_BYTES:
                 raise ValueError
 
 

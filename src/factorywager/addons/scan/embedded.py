@@ -22,9 +22,9 @@ _IN_LINES: Final = (b"0000: ", b"00000000  ")  # curl, xxd and tcpdump; hexdump
 _IN_PATCH: Final = (b"GIT binary patch",)
 
 _MARKER_GROUPS: Final = (_IN_DIGITS, _IN_LINES, _IN_PATCH, _IN_BASE64)
-EMBEDDED_MARKERS: Final = tuple(text for way in _MARKER_GROUPS for text in way)
+EMBEDDED_MARKERS: Final = tuple(text for group in _MARKER_GROUPS for text in group)
 EMBEDDED_START: Final = re.compile(
-    rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(way) for way in _MARKER_GROUPS)
+    rb"(?P<digits>%s)|(?P<line>%s)|(?P<patch>%s)|%s" % tuple(b"|".join(group) for group in _MARKER_GROUPS)
 )
 
 _OVERLAP: Final = 64  # bytes of a line whose rest is not there yet
@@ -49,8 +49,8 @@ class EncodedTextStream(ChunkedDecoder):
         in_digits: whether it is written in hexadecimal digits, not in base64.
     """
 
-    def __init__(self, ahead: LookaheadReader, *, in_digits: bool) -> None:
-        super().__init__(ahead)
+    def __init__(self, reader: LookaheadReader, *, in_digits: bool) -> None:
+        super().__init__(reader)
         self._in_digits = in_digits
         self._ended = False
         self._text = b""  # not decoded yet
@@ -79,10 +79,12 @@ class EncodedTextStream(ChunkedDecoder):
             size = len(self._text) // 2 * 2
             text, self._text = self._text[:size], self._text[size:]
             return bytes.fromhex(text.decode())
-        *whole, last = re.split(rb"=+", self._text.translate(_FROM_URL_SAFE))  # each line may be encoded by itself
+        *complete, last = re.split(rb"=+", self._text.translate(_FROM_URL_SAFE))  # each line may be encoded by itself
         size = len(last) if self._ended else len(last) // 4 * 4
         self._text = last[size:]
-        return b"".join(b64decode(part[: len(part) - (len(part) % 4 == 1)] + b"==") for part in (*whole, last[:size]))
+        return b"".join(
+            b64decode(part[: len(part) - (len(part) % 4 == 1)] + b"==") for part in (*complete, last[:size])
+        )
 
 
 class HexDumpStream(ChunkedDecoder):
@@ -92,8 +94,8 @@ class HexDumpStream(ChunkedDecoder):
         column: where the offset stands in each line.
     """
 
-    def __init__(self, ahead: LookaheadReader, column: int) -> None:
-        super().__init__(ahead)
+    def __init__(self, reader: LookaheadReader, column: int) -> None:
+        super().__init__(reader)
         self._column = column
 
     def _piece(self) -> bytes:
@@ -113,9 +115,9 @@ class PatchHunk(ChunkedDecoder):
     """The zlib stream in the lines of a binary patch from here on."""
 
     def _piece(self) -> bytes:
-        goes_on = self._ahead.has(2 * _LONGEST_LINE)
+        has_more = self._ahead.has(2 * _LONGEST_LINE)
         text, at, lines = self._ahead.rest, 0, []
-        end = len(text) - _LONGEST_LINE if goes_on else len(text)  # a line that begins later may not be whole
+        end = len(text) - _LONGEST_LINE if has_more else len(text)  # a line that begins later may not be whole
         while at < end and (line := _HUNK_LINE.match(text, at)) is not None:
             try:
                 lines.append(b85decode(line[2])[: _LENGTHS.index(line[1]) + 1])
@@ -130,48 +132,48 @@ class DeltaHunk(PatchHunk):
     """A binary patch hunk that holds a delta against another file."""
 
 
-def _hunks(ahead: LookaheadReader) -> Iterator[tuple[str, PatchHunk]]:
+def _hunks(reader: LookaheadReader) -> Iterator[tuple[str, PatchHunk]]:
     while True:
-        ahead.has(_LONGEST_LINE)
-        found = _HUNK.match(ahead.rest)
+        reader.has(_LONGEST_LINE)
+        found = _HUNK.match(reader.rest)
         if found is None:
             return
-        ahead.rest = ahead.rest[found.end() :]
-        yield ("delta", DeltaHunk(ahead)) if found[1] == b"delta" else ("patch", PatchHunk(ahead))
+        reader.rest = reader.rest[found.end() :]
+        yield ("delta", DeltaHunk(reader)) if found[1] == b"delta" else ("patch", PatchHunk(reader))
 
 
 def iter_embedded_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
     """Yield the data streams embedded in a text."""
-    ahead = LookaheadReader(raw)
+    reader = LookaheadReader(raw)
     number = 0
     while True:
-        found = EMBEDDED_START.search(ahead.rest)
+        found = EMBEDDED_START.search(reader.rest)
         if found is None:
-            ahead.rest = ahead.rest[-_OVERLAP:]
-            if not ahead.more():
+            reader.rest = reader.rest[-_OVERLAP:]
+            if not reader.more():
                 return
             continue
         at = found.start()
         if found["patch"] is not None:
-            ahead.rest = ahead.rest[found.end() :]
-            for kind, hunk in _hunks(ahead):
+            reader.rest = reader.rest[found.end() :]
+            for kind, hunk in _hunks(reader):
                 number += 1
                 yield f"{kind} {number}", hunk
             continue
         stream: ChunkedDecoder
         if found["line"] is not None:
-            ahead.has(at + _LONGEST_LINE)
-            zeros = ahead.rest[max(0, at - _LONGEST_OFFSET) : at]
+            reader.has(at + _LONGEST_LINE)
+            zeros = reader.rest[max(0, at - _LONGEST_OFFSET) : at]
             at -= len(zeros) - len(zeros.rstrip(b"0xX"))
-            if _LINE.match(ahead.rest, at) is None:
-                ahead.rest = ahead.rest[found.end() :]
+            if _LINE.match(reader.rest, at) is None:
+                reader.rest = reader.rest[found.end() :]
                 continue
-            begin = ahead.rest.rfind(b"\n", 0, at) + 1
-            ahead.rest = ahead.rest[begin:]
-            kind, stream = "dump", HexDumpStream(ahead, at - begin)
+            begin = reader.rest.rfind(b"\n", 0, at) + 1
+            reader.rest = reader.rest[begin:]
+            kind, stream = "dump", HexDumpStream(reader, at - begin)
         else:
-            ahead.rest = ahead.rest[at:]
+            reader.rest = reader.rest[at:]
             kind = "hex" if found["digits"] is not None else "base64"
-            stream = EncodedTextStream(ahead, in_digits=kind == "hex")
+            stream = EncodedTextStream(reader, in_digits=kind == "hex")
         number += 1
         yield f"{kind} {number}", stream

@@ -52,10 +52,10 @@ class CommittedRules:
 
     def check_excluded(self, paths: Sequence[str]) -> Steps[bool]:
         """Whether every one of a file's paths, from the top of the work tree on, is left out, which is noted."""
-        by = yield from self.find_excluders(paths)
-        if len(by) < len(paths):
+        excluder = yield from self.find_excluders(paths)
+        if len(excluder) < len(paths):
             return False
-        self._findings.record_excluded(by[paths[0]], is_directory=False)
+        self._findings.record_excluded(excluder[paths[0]], is_directory=False)
         return True
 
     def find_excluders(self, paths: Sequence[str]) -> Steps[dict[str, str]]:
@@ -63,7 +63,11 @@ class CommittedRules:
         if self._fwignore:
             yield from self._read(paths)
         found = {path: [rules.find_excluder(f"./{path}") for rules in self._rules.values()] for path in paths}
-        return {path: by[0] for path, by in found.items() if by and by[0] is not None and None not in by}
+        return {
+            path: excluders[0]
+            for path, excluders in found.items()
+            if excluders and excluders[0] is not None and None not in excluders
+        }
 
     def _read(self, paths: Iterable[str]) -> Steps[None]:
         """Read the rules files above these paths, those at the top first."""

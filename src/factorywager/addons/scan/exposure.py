@@ -28,13 +28,13 @@ def add_exposure(found: Sequence[Finding]) -> list[Finding]:
     """Findings with their exposure, unless it is known already, or cannot be known."""
     modes = _PermissionCache()
 
-    def of(finding: Finding) -> str | None:
+    def exposure_of(finding: Finding) -> str | None:
         place, path, _ = finding.target
         if place == "process":  # proc(5)
             return Exposure.USERS if path.endswith("/cmdline") else Exposure.OWN
         return modes.of(path.partition("!")[0]) if place in _ON_A_DISK else finding.exposure
 
-    return [finding._replace(exposure=of(finding)) for finding in found]
+    return [finding._replace(exposure=exposure_of(finding)) for finding in found]
 
 
 def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]:
@@ -47,9 +47,9 @@ def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Fin
     unpushed = commits
     try:
         if commits and (yield from read_git_output("for-each-ref", "--count=1", "refs/remotes", repository=directory)):
-            given = "".join(f"{commit}\n" for commit in sorted(commits)).encode()
+            stdin = "".join(f"{commit}\n" for commit in sorted(commits)).encode()
             left = yield from read_git_output(
-                "rev-list", "--stdin", "--not", "--remotes", repository=directory, given=given
+                "rev-list", "--stdin", "--not", "--remotes", repository=directory, stdin=stdin
             )
             unpushed = commits.intersection(left.decode().split())
     except PlatformError:
@@ -74,9 +74,9 @@ class _PermissionCache:
     def _of(self, path: str) -> Exposure | None:
         if os.name == "nt":
             return None
-        whole = os.path.realpath(path)
+        real_path = os.path.realpath(path)
         try:
-            is_open = os.stat(whole).st_mode & stat.S_IROTH and self._is_passable(os.path.dirname(whole))
+            is_open = os.stat(real_path).st_mode & stat.S_IROTH and self._is_passable(os.path.dirname(real_path))
         except OSError:
             return None
         return Exposure.USERS if is_open else Exposure.OWN

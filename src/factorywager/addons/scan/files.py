@@ -128,10 +128,10 @@ class FileSearch:
             elif not stat.S_ISREG(found.st_mode):
                 self._skip(path, "not a regular file")
             elif asked or not self._was_walked(Path(path).parent):
-                own = Path(path).resolve()
-                if not self._was_named(own.name, own):
-                    self._named.setdefault(own.name, set()).add(str(own))
-                    shown = str(own) if Path(path).is_symlink() else path
+                real_path = Path(path).resolve()
+                if not self._was_named(real_path.name, real_path):
+                    self._named.setdefault(real_path.name, set()).add(str(real_path))
+                    shown = str(real_path) if Path(path).is_symlink() else path
                     self._roots |= {shown} if asked else set()
                     yield from self._file(shown, place) or ()
         for directory in directories:
@@ -156,7 +156,7 @@ class FileSearch:
         return (found.st_dev, found.st_ino) in self._seen
 
     def _walk(self, top: str, place: str) -> Steps[None]:
-        leave_out = self._rules.check_excluded
+        check_excluded = self._rules.check_excluded
         waiting = [top]
         while waiting:
             directory = waiting.pop()
@@ -169,11 +169,11 @@ class FileSearch:
                     if is_link(entry):
                         self._findings.skip(path, "a symbolic link")
                     elif entry.is_dir(follow_symlinks=False):
-                        if not leave_out(path, True):
+                        if not check_excluded(path, True):
                             below.append(path)
                     elif not entry.is_file(follow_symlinks=False):
                         self._findings.skip(path, "not a regular file")
-                    elif not self._was_named(entry.name, path) and not leave_out(path, False):
+                    elif not self._was_named(entry.name, path) and not check_excluded(path, False):
                         if sys.platform != "linux" and is_in_cloud(entry.stat()):
                             self._findings.skip(path, IN_CLOUD)
                             continue
@@ -186,8 +186,8 @@ class FileSearch:
                 except OSError as error:
                     self._findings.skip(path, describe_skip_reason(error))
             waiting.extend(reversed(below))
-            there = FileNameLocator(names, place, f"{directory}{os.sep}")
-            yield from self._scanner.stream(there, io.BytesIO(there.text).readinto)
+            locator = FileNameLocator(names, place, f"{directory}{os.sep}")
+            yield from self._scanner.stream(locator, io.BytesIO(locator.text).readinto)
 
     def _follow(self, path: str) -> None:
         repository = resolve_git_file(path)
@@ -290,12 +290,12 @@ class FileSearch:
                     break
                 size += count or 0
                 yield
-            packed = self._archives is not None and detect_archive(buffer, size) is not None
+            is_archive = self._archives is not None and detect_archive(buffer, size) is not None
             yield from self._scanner.stream(FileLocator(target), read, size)
             self._findings.searched[target.place] += 1
-            if self._scanner.with_embedded_data and self._archives is not None and not packed:
+            if self._scanner.with_embedded_data and self._archives is not None and not is_archive:
                 yield from self._archives.search_buffered(target)
-            if packed:
+            if is_archive:
                 self._skip(STDIN, _PIPED_ARCHIVE)
         except OSError as error:
             self._skip(STDIN, describe_skip_reason(error))

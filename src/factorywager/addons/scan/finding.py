@@ -211,17 +211,19 @@ class Findings:
         is_gap = is_wanted and self.is_named and not why.startswith(_HARMLESS_SKIPS)
         self.skipped.append(SkippedPath(path, why, is_gap))
 
-    def limit(self, by: str) -> None:
+    def limit(self, excluder: str) -> None:
         """Register a rules file or option that may exclude paths."""
-        self._excluded.setdefault(by, [0, 0])
+        self._excluded.setdefault(excluder, [0, 0])
 
-    def record_excluded(self, by: str, is_directory: bool) -> None:
+    def record_excluded(self, excluder: str, is_directory: bool) -> None:
         """Record that a path was excluded on purpose."""
-        self._excluded.setdefault(by, [0, 0])[is_directory] += 1
+        self._excluded.setdefault(excluder, [0, 0])[is_directory] += 1
 
     def excluded(self) -> list[ExclusionCount]:
         """The deliberate exclusions, in order of first occurrence."""
-        return [ExclusionCount(by, files, directories) for by, (files, directories) in self._excluded.items()]
+        return [
+            ExclusionCount(excluder, files, directories) for excluder, (files, directories) in self._excluded.items()
+        ]
 
     def fail(self, path: str, why: str) -> None:
         """Note that something that was asked for cannot be searched."""
@@ -238,7 +240,7 @@ class Findings:
         self.found = [each._replace(target=each.target._replace(path=shown(each.target.path))) for each in self.found]
         self.skipped = [each._replace(path=shown(each.path)) for each in self.skipped]
         self.unsearched = [each._replace(path=shown(each.path)) for each in self.unsearched]
-        self._excluded = {shown(by): numbers for by, numbers in self._excluded.items()}
+        self._excluded = {shown(excluder): numbers for excluder, numbers in self._excluded.items()}
 
     def list_findings(self) -> list[Finding]:
         """The findings.  The last one of each place has the number of the others."""

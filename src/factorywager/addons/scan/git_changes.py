@@ -116,10 +116,10 @@ def search_stage(
                 findings.searching = "staged changes"
                 names = FileNameLocator(sorted(objects), "staged")
                 yield from scanner.stream(names, io.BytesIO(names.text).readinto)
-                left_out = yield from rules(INDEX).find_excluders(list(objects))
-                for by in left_out.values():
-                    findings.record_excluded(by, is_directory=False)
-                paths = {name: names.mask(path) for path, name in objects.items() if path not in left_out}
+                excluded = yield from rules(INDEX).find_excluders(list(objects))
+                for excluder in excluded.values():
+                    findings.record_excluded(excluder, is_directory=False)
+                paths = {name: names.mask(path) for path, name in objects.items() if path not in excluded}
                 if paths:
                     yield from RepositorySearch(None, scanner, findings, archives).search_objects(paths)
         case CommitMessage(text):
@@ -128,9 +128,9 @@ def search_stage(
             target = ScanTarget("message", "commit message")
             yield from scanner.stream(FileLocator(target), io.BytesIO(text[: cut.start()] if cut else text).readinto)
             findings.searched["message"] += 1
-        case PushedObjects(remote, objects, there):
+        case PushedObjects(remote, objects, remote_commits):
             findings.searching = "the pushed commits"
-            wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in there]).encode()
+            wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in remote_commits]).encode()
             if remote and _GLOB & set(remote):
                 known: tuple[str, ...] = ()
             else:

@@ -238,9 +238,9 @@ class ObjectLocator:
         return ScanTarget("git", self._directory, found.name)
 
     def forget(self, window: Window, size: int) -> None:
-        going_on = self.batch.forget(window, size)
-        if going_on is not None:
-            self._enter(window, going_on)
+        continuation = self.batch.forget(window, size)
+        if continuation is not None:
+            self._enter(window, continuation)
             self._lines.at(window, size)
 
 
@@ -254,19 +254,19 @@ TracedFinding = tuple[Finding, list[str]]
 
 
 def trace_commits(
-    found: Sequence[Finding], output: Callable[..., Steps[bytes]], commits: Sequence[str], given: bytes | None = None
+    found: Sequence[Finding], output: Callable[..., Steps[bytes]], commits: Sequence[str], stdin: bytes | None = None
 ) -> Steps[list[TracedFinding]]:
     """The same findings with their commits, each with every path of its file in them; a message has none.
 
     Args:
         output: runs git, and returns what it prints.
-        commits: arguments for ``git log``, whose standard input is ``given``.
+        commits: arguments for ``git log``, whose standard input is ``stdin``.
     """
     wanted = sorted({finding.target.blob for finding in found if finding.target.blob})
     history: dict[str, list[AddedObject]] = {}
     for at in range(0, len(wanted), _OBJECTS_PER_LOG):
         finds = [f"--find-object={name}" for name in wanted[at : at + _OBJECTS_PER_LOG]]
-        printed = yield from output("log", *commits, *_LOG, *finds, given=given)
+        printed = yield from output("log", *commits, *_LOG, *finds, given=stdin)
         for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)
     return [_attach_history(finding, history.get(finding.target.blob or "", [])) for finding in found]

@@ -168,19 +168,19 @@ def _check(place: _HookLocation) -> list[tuple[str, str]]:
     directories = dict.fromkeys((place.directory, *place.others))
     # lefthook renames the hook that it replaces
     paths = [each / f"{stage}{end}" for each in directories for stage in STAGES for end in ("", ".old")]
-    own = [path for path in paths if _MARK.encode() in _read(path)]
-    installed = {path.stem for path in own} | ({STAGES[0]} if own else set())  # no installation lacks the first
+    our_hooks = [path for path in paths if _MARK.encode() in _read(path)]
+    installed = {path.stem for path in our_hooks} | (
+        {STAGES[0]} if our_hooks else set()
+    )  # no installation lacks the first
     warnings = []
     if stopped := [stage for stage in STAGES if stage in installed and not _is_run(place, stage)]:
         detail = (
             f"git no longer runs the hooks that scan for secrets ({', '.join(stopped)}): "
             f"those in {place.active} do not start FactoryWager"
         )
-        hint = (
-            f"run `fw scan --install-hook`, or delete FactoryWager's hooks in {own[0].parent} if you do not want them"
-        )
+        hint = f"run `fw scan --install-hook`, or delete FactoryWager's hooks in {our_hooks[0].parent} if you do not want them"
         warnings.append((detail, hint))
-    if place.tracked and any(path.parent == place.directory for path in own):
+    if place.tracked and any(path.parent == place.directory for path in our_hooks):
         detail = f"the hooks in {place.directory} have this machine's paths, and block teammates without FactoryWager"
         warnings.append((detail, "delete them, then run `fw scan --install-hook` for the line to use instead"))
     return warnings
@@ -241,14 +241,14 @@ def _write(place: _HookLocation, options: Sequence[str], dry_run: bool) -> tuple
     for stage in STAGES:
         path = str(place.directory / stage)
         arguments = shlex.join(["scan", "--hook", stage, *options])
-        there = read_if_exists(path, _HOOK)
-        if not place.tracked and (there is None or _MARK.encode() in there):
+        existing = read_if_exists(path, _HOOK)
+        if not place.tracked and (existing is None or _MARK.encode() in existing):
             searching.append(path)
             free.append((path, _script(arguments)))
-        elif _is_run(place, stage) and _MARK.encode() not in (there or b""):
+        elif _is_run(place, stage) and _MARK.encode() not in (existing or b""):
             searching.append(path)  # the user has followed the hint
         else:
-            hint = next((hint for mark, hint in _OTHER_TOOL_HINTS if mark in (there or b"")), _DEFAULT_HINT)
+            hint = next((hint for mark, hint in _OTHER_TOOL_HINTS if mark in (existing or b"")), _DEFAULT_HINT)
             first = {"commit-msg": " {1}", "pre-push": " {1} (with use_stdin: true)"}.get(stage, "")
             left.append((path, hint.format(line=f'factorywager {arguments} -- "$@"', arguments=arguments, first=first)))
     if left and place.tracked:
@@ -271,8 +271,8 @@ def _reject_tracked(place: _HookLocation, stages: Sequence[str], options: Sequen
     if place.active != place.directory and not place.active.is_dir():
         return ConflictError(f"git runs no hooks, because {place.active} is missing", hint="run `npx husky` first")
     line = " ".join(['factorywager scan --hook "${0##*/}"', *map(shlex.quote, options), '-- "$@"'])
-    own = [stage for stage in stages if _MARK.encode() in _read(place.directory / stage)]
-    first = f"delete {', '.join(own)} (written by an earlier version), then " if own else ""
+    our_hooks = [stage for stage in stages if _MARK.encode() in _read(place.directory / stage)]
+    first = f"delete {', '.join(our_hooks)} (written by an earlier version), then " if our_hooks else ""
     new = "" if place.active != place.directory else " (a new hook must be executable and start with #!/bin/sh)"
     return ConflictError(
         f"no hooks were written, because {place.directory} is shared through git",

@@ -58,9 +58,9 @@ class CanonicalPaths:
     def _of_directory(self, directory: str) -> str:
         known = self._directories.get(directory)
         if known is None:
-            whole = Path(os.path.realpath(directory or "."))
-            top = next((path for path in (whole, *whole.parents) if (path / ".git").exists()), None)
-            known = whole.as_posix() if top is None else whole.relative_to(top).as_posix()
+            real_path = Path(os.path.realpath(directory or "."))
+            top = next((path for path in (real_path, *real_path.parents) if (path / ".git").exists()), None)
+            known = real_path.as_posix() if top is None else real_path.relative_to(top).as_posix()
             known = "" if known == "." else f"{known.rstrip('/')}/"
             self._directories[directory] = known
         return known

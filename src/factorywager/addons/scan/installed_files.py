@@ -96,16 +96,16 @@ def _lines(path: Path) -> list[str]:
 
 
 def _digest(path: Path, algorithm: str) -> _Digest | None:
-    made = hashlib.new(algorithm, usedforsecurity=False)
+    hasher = hashlib.new(algorithm, usedforsecurity=False)
     buffer = bytearray(_CHUNK_SIZE)
     try:
         descriptor = open_no_follow(path)
         try:
             while size := read_now(descriptor, buffer):
-                made.update(memoryview(buffer)[:size])
+                hasher.update(memoryview(buffer)[:size])
         finally:
             os.close(descriptor)
     except OSError:
         return None
-    in_base64 = urlsafe_b64encode(made.digest()).rstrip(b"=").decode()
-    return algorithm, in_base64 if algorithm == "sha256" else made.hexdigest()
+    in_base64 = urlsafe_b64encode(hasher.digest()).rstrip(b"=").decode()
+    return algorithm, in_base64 if algorithm == "sha256" else hasher.hexdigest()

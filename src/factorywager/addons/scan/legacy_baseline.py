@@ -74,8 +74,8 @@ def _make_hmac(fingerprints: Fingerprints) -> hmac.HMAC:
 
 def _fingerprint(keyed: hmac.HMAC, *parts: bytes | memoryview) -> str:
     """A fingerprint as version 1.3 made it."""
-    made = keyed.copy()
+    hasher = keyed.copy()
     for part in parts:
-        made.update(len(part).to_bytes(8))
-        made.update(part)
-    return made.hexdigest()[:SHOWN_DIGITS]
+        hasher.update(len(part).to_bytes(8))
+        hasher.update(part)
+    return hasher.hexdigest()[:SHOWN_DIGITS]

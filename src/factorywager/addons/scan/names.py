@@ -71,18 +71,18 @@ class FileNameLocator:
         """Nothing to keep."""
 
 
-def mask_names(scanner: Scanner, findings: Findings, said: Sequence[str]) -> Steps[list[str]]:
+def mask_names(scanner: Scanner, findings: Findings, texts: Sequence[str]) -> Steps[list[str]]:
     """Take the values out of all paths that a report shows.
 
     Args:
-        said: its other texts: the paths at which the search began, and the patterns that left out files.
+        texts: its other texts: the paths at which the search began, and the patterns that left out files.
 
     Returns:
         the same texts without values.
     """
-    names = FileNameLocator(sorted({*findings.paths(), *said}), None)
+    names = FileNameLocator(sorted({*findings.paths(), *texts}), None)
     searched = findings.bytes
     yield from scanner.stream(names, io.BytesIO(names.text).readinto)
     findings.bytes = searched
     findings.rename(names.mask)
-    return [names.mask(each) for each in said]
+    return [names.mask(each) for each in texts]

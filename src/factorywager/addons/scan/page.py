@@ -176,10 +176,10 @@ def _option_lines(plan: Mapping[str, Any]) -> Iterator[PageLine]:
     """The options that narrowed or widened the search."""
     if plan:
         yield _line("line", f"Places: {', '.join(['files', *plan['places']])}")
-    for name, given in plan.items():
-        if name != "places" and given not in (None, False, []):
+    for name, value in plan.items():
+        if name != "places" and value not in (None, False, []):
             yield _line(
-                "item", f"{name}: ", ForeignText(", ".join(map(str, given)) if isinstance(given, list) else given)
+                "item", f"{name}: ", ForeignText(", ".join(map(str, value)) if isinstance(value, list) else value)
             )
 
 

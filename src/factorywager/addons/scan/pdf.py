@@ -62,8 +62,8 @@ _IDENTITY_MAP: Final = _CharacterMap(1, {})
 class _Base85Stream(ChunkedDecoder):
     """Decodes an ASCII85 stream."""
 
-    def __init__(self, ahead: LookaheadReader) -> None:
-        super().__init__(ahead)
+    def __init__(self, reader: LookaheadReader) -> None:
+        super().__init__(reader)
         self._text = b""
         self._ended = False
 
@@ -99,23 +99,23 @@ def iter_pdf_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase | io.By
     Raises:
         OSError: it is encrypted, or has more text than is read.
     """
-    ahead = LookaheadReader(raw)
+    reader = LookaheadReader(raw)
     text = _TextExtractor()
     number = 0
     while True:
-        found = _STREAM.search(ahead.rest)
+        found = _STREAM.search(reader.rest)
         if found is None:
-            text.add_non_stream(ahead.rest[:-_OVERLAP])
-            ahead.rest = ahead.rest[-_OVERLAP:]
-            if not ahead.more():
+            text.add_non_stream(reader.rest[:-_OVERLAP])
+            reader.rest = reader.rest[-_OVERLAP:]
+            if not reader.more():
                 break
             continue
         number += 1
-        text.add_non_stream(ahead.rest[: found.start()])
-        ahead.rest = ahead.rest[found.end() :]
-        stream: io.RawIOBase = ZlibStream(ahead)
+        text.add_non_stream(reader.rest[: found.start()])
+        reader.rest = reader.rest[found.end() :]
+        stream: io.RawIOBase = ZlibStream(reader)
         if found["digits"] is not None:
-            stream = DecompressingReader(_Base85Stream(ahead), lambda: ZlibDecompressor(15), several=False)  # type: ignore[arg-type]
+            stream = DecompressingReader(_Base85Stream(reader), lambda: ZlibDecompressor(15), several=False)  # type: ignore[arg-type]
         first = _read(stream)
         if not text.add_stream(f"stream {number}", first, bytes(text.between[-_LONGEST_HEAD:])):
             yield f"stream {number}", _PrefixedStream(first, stream)
@@ -179,9 +179,9 @@ class _TextExtractor:
         fonts = self._fonts()
         for name, page in self._pages:
             chosen = {found[1] for found in _FONT_OR_STRING.finditer(page) if found[1]}
-            ways = max((len(fonts[font]) for font in chosen), default=1)
-            self.is_cut = self.is_cut or ways > _MAX_FONTS
-            written = {_extract_page_text(page, fonts, way) for way in range(min(max(ways, 1), _MAX_FONTS))}
+            variants = max((len(fonts[font]) for font in chosen), default=1)
+            self.is_cut = self.is_cut or variants > _MAX_FONTS
+            written = {_extract_page_text(page, fonts, variant) for variant in range(min(max(variants, 1), _MAX_FONTS))}
             yield name, io.BytesIO("\n".join(sorted(written)).encode("utf-8", "replace"))
 
     def _take_unpacked(self, between: bytes) -> None:
@@ -204,9 +204,9 @@ class _TextExtractor:
         fonts: defaultdict[bytes, list[_CharacterMap]] = defaultdict(list)
         for text in (between, *(written for _, written in self._objects)):
             for name, number in _REFERENCE.findall(text):
-                letters = self._letters.get(tables.get(int(number), -2))
-                if letters is not None and letters not in fonts[name]:
-                    fonts[name].append(letters)
+                character_map = self._letters.get(tables.get(int(number), -2))
+                if character_map is not None and character_map not in fonts[name]:
+                    fonts[name].append(character_map)
         return fonts
 
 
@@ -254,22 +254,22 @@ def _decode_hex(digits: bytes) -> bytes:
     return bytes.fromhex((digits + b"0" * (len(digits) % 2)).decode())
 
 
-def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], way: int) -> str:
+def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], variant: int) -> str:
     """All strings of a page, joined.
 
     Args:
-        way: of several fonts with one name, the one to choose.
+        variant: of several fonts with one name, the one to choose.
     """
-    letters = _IDENTITY_MAP
+    character_map = _IDENTITY_MAP
     parts = []
     for font, string, digits in _FONT_OR_STRING.findall(page):
         if font:
             known = fonts.get(font)
-            letters = known[way % len(known)] if known else _IDENTITY_MAP
+            character_map = known[variant % len(known)] if known else _IDENTITY_MAP
             continue
         codes = _decode_hex(digits) if digits else _ESCAPE.sub(_unescape, string) if b"\\" in string else string
-        text = codes.decode("utf-16-be", "replace") if letters.width == 2 else codes.decode("latin-1")
-        parts.append(text.translate(letters.by_code))
+        text = codes.decode("utf-16-be", "replace") if character_map.width == 2 else codes.decode("latin-1")
+        parts.append(text.translate(character_map.by_code))
     return "".join(parts)
 
 

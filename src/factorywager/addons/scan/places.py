@@ -164,13 +164,13 @@ def known_places(home: Path, environment: Mapping[str, str]) -> dict[str, list[s
     A folder that may hold one but denies access is listed in its place, so that the search reports it.
     """
     folders = [(home, "")]
-    folders += [(Path(environment[name]), usual) for name, usual in _FOLDERS.items() if environment.get(name)]
+    folders += [(Path(environment[name]), default) for name, default in _FOLDERS.items() if environment.get(name)]
     found = {
         place: {
             path
-            for (folder, usual), pattern in product(folders, patterns)
-            if pattern.startswith(usual)
-            for path in _find_matches(str(folder), pattern.removeprefix(usual).split("/"))
+            for (folder, default), pattern in product(folders, patterns)
+            if pattern.startswith(default)
+            for path in _find_matches(str(folder), pattern.removeprefix(default).split("/"))
         }
         for place, patterns in _PATTERNS.items()
     }

@@ -26,48 +26,48 @@ _PIPE: Final = 1 << 20  # bytes; Linux's default is 64 KiB (pipe(7))
 _PAUSE: Final = 0.001  # seconds
 
 
-def cancelable_read(child: ChildProcess, patience: float) -> ReadInto:
+def cancelable_read(child: ChildProcess, timeout: float) -> ReadInto:
     """A function that reads a program's output, and returns ``None`` when there is nothing yet.
 
     Args:
-        patience: seconds that may pass without a byte; then reading raises `PlatformError`.
+        timeout: seconds that may pass without a byte; then reading raises `PlatformError`.
     """
-    silence = Deadline(patience)
+    silence = Deadline(timeout)
 
     def read(into: memoryview) -> int | None:
         nonlocal silence
         count = child.read(into, Deadline(_POLL_INTERVAL))
         if count is not None:
-            silence = Deadline(patience)
+            silence = Deadline(timeout)
         elif silence.passed:
-            raise PlatformError(f"timed out: no output from {child.name} for {patience:g} s")
+            raise PlatformError(f"timed out: no output from {child.name} for {timeout:g} s")
         return count
 
     return read
 
 
 @contextmanager
-def start_git(command: Command, given: ChildProcess | bytes | None = None) -> Iterator[ChildProcess]:
+def start_git(command: Command, stdin: ChildProcess | bytes | None = None) -> Iterator[ChildProcess]:
     """Run git.
 
     Raises:
         PlatformError: at the end, if git failed.
     """
-    with ChildProcess(command, input_source=given, capture_stderr=True) as child:
+    with ChildProcess(command, input_source=stdin, capture_stderr=True) as child:
         yield child
         status = child.wait(Deadline(_TIMEOUT))
     if status:
         raise PlatformError(f"git: {child.error_line.removeprefix('fatal: ') or 'failed'}", native=status)
 
 
-def read_git_output(*arguments: str, repository: str | None = None, given: bytes | None = None) -> Steps[bytes]:
+def read_git_output(*arguments: str, repository: str | None = None, stdin: bytes | None = None) -> Steps[bytes]:
     """The output of git.
 
     Raises:
         PlatformError: git failed.
     """
     printed = bytearray()
-    with start_git(git(*arguments, repository=repository), given) as child:
+    with start_git(git(*arguments, repository=repository), stdin) as child:
         yield from collect_output(child, printed)
     return bytes(printed)
 
@@ -82,11 +82,11 @@ def collect_output(child: ChildProcess, into: bytearray) -> Steps[None]:
 
 def make_pipe_reader(child: ChildProcess) -> ReadInto:
     read_some = cancelable_read(child, _TIMEOUT)
-    room = child.enlarge_pipe(_PIPE)
+    capacity = child.enlarge_pipe(_PIPE)
 
     def read(into: memoryview) -> int | None:
         count = read_some(into)
-        if count is not None and 0 < count < room // 2:
+        if count is not None and 0 < count < capacity // 2:
             sleep(_PAUSE)
         return count
 

@@ -40,17 +40,21 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
         if (nearest := _find_above(os.path.realpath(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
         rules.set_root(path)
-        for directory, below, files in os.walk(path):
+        for directory, subdirectories, files in os.walk(path):
             rules.enter_directory(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)
-            kept = {name: os.path.join(directory, name) for name in sorted(below) if name not in _SKIPPED_DIRECTORIES}
-            below[:] = [
+            kept = {
+                name: os.path.join(directory, name)
+                for name in sorted(subdirectories)
+                if name not in _SKIPPED_DIRECTORIES
+            }
+            subdirectories[:] = [
                 name for name, inner in kept.items() if not is_link(inner) and not rules.check_excluded(inner, True)
             ]
             with suppress(OSError):
-                if below and os.stat(directory).st_dev in virtual:
-                    below.clear()
+                if subdirectories and os.stat(directory).st_dev in virtual:
+                    subdirectories.clear()
 
 
 def _find_above(path: str, *names: str) -> str | None:
@@ -68,9 +72,9 @@ def add_projects(
     Args:
         opened: closes the projects' stores, which ``found`` refers to.
     """
-    waiting = list(dict.fromkeys(filter(may_have_project, directories)))
+    pending = list(dict.fromkeys(filter(may_have_project, directories)))
     seen: set[tuple[str, str]] = set()
-    for directory in waiting:
+    for directory in pending:
         try:
             project = _load_project(directory, settings.profiles)
         except NotFoundError:
@@ -92,7 +96,7 @@ def add_projects(
         opened.callback(resolver.close)
         inventory = opened.enter_context(closing((yield from take_inventory(resolver))))
         seen.update((each.project.directory, team) for each in inventory.resolvers)
-        waiting.append(project.root)
+        pending.append(project.root)
         for place in inventory.places:
             yield from _add_place(found, inventory, place, team)
 
@@ -135,13 +139,13 @@ def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, r
     except CanceledError:
         raise
     except FactoryWagerError as error:
-        why = describe_failure(error)
+        reason = describe_failure(error)
         if error.is_protected or _is_out_of_reach(inventory, place, error):
-            why = PROTECTED if error.is_protected else f"{UNREADABLE}: {why}"
-            found.left_out.append(SkippedEntry(ref, why, is_secret=True))
+            reason = PROTECTED if error.is_protected else f"{UNREADABLE}: {reason}"
+            found.left_out.append(SkippedEntry(ref, reason, is_secret=True))
         else:
             name = place.description if place.source is None else f"the source {place.source.name}"
-            found.failures.append((ref, UnsearchedPath(name, why)))
+            found.failures.append((ref, UnsearchedPath(name, reason)))
         return
     if value is not None:
         file = None if place.source is None else place.resolver.project.locate_source_file(place.source.name)

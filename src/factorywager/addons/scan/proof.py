@@ -38,17 +38,17 @@ def prove(
 
     .. versionadded:: 1.4
     """
-    seals = yield from keys.obtain(operations)
+    sealer = yield from keys.obtain(operations)
     try:
         signer = yield from signing.obtain(operations)
         try:
-            report = yield from scan_with_key(Fingerprints(seals.key()), operations, scope, on_progress)
+            report = yield from scan_with_key(Fingerprints(sealer.key()), operations, scope, on_progress)
             replaced = yield from _list_replaced_leaks(operations, scope)
-            return seal(seals, signer, _build_report(operations.name, scope, report, version, replaced))
+            return seal(sealer, signer, _build_report(operations.name, scope, report, version, replaced))
         finally:
             signer.wipe()
     finally:
-        seals.wipe()
+        sealer.wipe()
 
 
 def build_unsealed_report(
@@ -67,14 +67,14 @@ def check_sealing(operations: Operations) -> Flow[bool]:
 
     .. versionadded:: 1.4
     """
-    there = True
+    has_key = True
     for module in (keys, signing):
         found = yield from module.find(operations)
         if found is None:
-            there = False
+            has_key = False
             found = yield from module.obtain(operations)  # `operations` are those of a dry run
         found.wipe()
-    return there
+    return has_key
 
 
 def _list_replaced_leaks(operations: Operations, scope: Scope) -> Flow[list[dict[str, Any]]]:
@@ -151,9 +151,9 @@ def list_remaining_steps(found: Sequence[Mapping[str, Any]]) -> list[dict[str, A
         replaced, revoked = finding["replaced"], finding["revoked"]
         for entry in finding["entries"] or ({"service": "", "name": ""},):
             service, name = entry["service"], entry["name"]
-            begun = {"rotate": False, "replaced": replaced, "command": None, "revoke": [], "places": []}
+            template = {"rotate": False, "replaced": replaced, "command": None, "revoke": [], "places": []}
             key = (service, name, entry.get("source", ""), replaced, revoked)
-            step = steps.setdefault(key, {"service": service, "name": name, **begun})
+            step = steps.setdefault(key, {"service": service, "name": name, **template})
             step["rotate"] = step["rotate"] or (finding["place"] in SEEN_BY_OTHERS and not replaced)
             if finding["path"] not in step["places"]:
                 step["places"].append(finding["path"])

@@ -210,9 +210,9 @@ class RepositorySearch:
         return (yield from self._search_around_failures((yield from self._names(wanted)), paths))
 
     def _stream_objects(
-        self, objects: ObjectLocator, budget: _Budget, options: Sequence[str], given: ChildProcess | bytes | None
+        self, objects: ObjectLocator, budget: _Budget, options: Sequence[str], stdin: ChildProcess | bytes | None
     ) -> Steps[None]:
-        with self._git(*_STREAMED, *objects.command, *options, given=given) as child:
+        with self._git(*_STREAMED, *objects.command, *options, given=stdin) as child:
             child.limit_memory(GIT_MEMORY)
             yield from self._scanner.stream(objects, budget.counted(make_pipe_reader(child)))
         for target in self._scanner.with_embedded_data:
@@ -224,14 +224,14 @@ class RepositorySearch:
         every = ObjectLocator(self.directory or ".", paths)
         sizes = yield from self._sizes(names)
         left = _max_unpacked_size(sum(size.on_disk for size in sizes))
-        refused: set[str] = set()
+        failed: set[str] = set()
         for size in sorted(sizes, key=lambda size: size.unpacked):
             left -= size.unpacked
             if left < 0 or (size.is_delta and size.unpacked > _MAX_DELTA_SIZE):
                 left += size.unpacked
-                refused.add(size.name)
+                failed.add(size.name)
                 self._skip_object(size.name, f"git object is too large to unpack: {size.unpacked:,} bytes")
-        names = [name for name in names if name not in refused]
+        names = [name for name in names if name not in failed]
         for _ in range(_MAX_FATAL_OBJECTS):
             objects = ObjectLocator(self.directory or ".", paths)
             try:
@@ -296,32 +296,32 @@ class RepositorySearch:
         if self._archives is None:
             return
         for name, (kind, target) in objects.archives.items():
-            packed = bytearray()
+            compressed = bytearray()
             with self._git("cat-file", "blob", name) as child:
                 read = make_pipe_reader(child)
                 chunk = memoryview(bytearray(1 << 16))
-                while len(packed) <= MAX_IN_MEMORY and (count := read(chunk)) != 0:
-                    packed += chunk[: count or 0]
+                while len(compressed) <= MAX_IN_MEMORY and (count := read(chunk)) != 0:
+                    compressed += chunk[: count or 0]
                     yield
-                if len(packed) > MAX_IN_MEMORY:
+                if len(compressed) > MAX_IN_MEMORY:
                     self._findings.skip(f"{target.path}:{name}", f"archive is larger than {MAX_IN_MEMORY:,} bytes")
                     child.stop()
                     continue
-            yield from self._archives.search_in_memory(kind, target, packed)
+            yield from self._archives.search_in_memory(kind, target, compressed)
 
     def _count(self, place: str, batch: CatFileParser) -> None:
         self._findings.searched[place] += batch.count
         for name in batch.missing:
             self._skip_object(name, _UNREADABLE)
 
-    def _trace(self, first: int, commits: Sequence[str], given: bytes | None = None) -> Steps[None]:
+    def _trace(self, first: int, commits: Sequence[str], stdin: bytes | None = None) -> Steps[None]:
         """Add their commits to the findings from the first one on, and drop what is accepted or left out as a file.
 
         Args:
-            commits: arguments for ``git log``, whose standard input is ``given``.
+            commits: arguments for ``git log``, whose standard input is ``stdin``.
         """
         kept = []
-        for finding, paths in (yield from trace_commits(self._findings.found[first:], self._output, commits, given)):
+        for finding, paths in (yield from trace_commits(self._findings.found[first:], self._output, commits, stdin)):
             if paths and all(self._scanner.is_accepted_in(finding, path) for path in paths):
                 self._findings.accept(finding.id)
                 self._findings.count(finding.id)
@@ -330,7 +330,7 @@ class RepositorySearch:
         self._findings.found[first:] = kept
 
     def _output(self, *command: str, given: bytes | None = None) -> Steps[bytes]:
-        return (yield from read_git_output(*command, repository=self.directory, given=given))
+        return (yield from read_git_output(*command, repository=self.directory, stdin=given))
 
     def _git(self, *command: str, given: ChildProcess | bytes | None = None) -> AbstractContextManager[ChildProcess]:
         return start_git(git(*command, repository=self.directory), given)

@@ -86,10 +86,10 @@ class SealedReport(NamedTuple):
         return self.page is not None and self.report is not None and self.report["format"] < _FIRST_PAGE_SEAL_FORMAT
 
 
-def seal(seals: Fingerprints, signer: Signer, body: Mapping[str, Any]) -> dict[str, Any]:
+def seal(sealer: Fingerprints, signer: Signer, body: Mapping[str, Any]) -> dict[str, Any]:
     """A report with its seal and its signature."""
     sealed = {**body, "signer": signer.public.id}
-    sealed["seal"] = seals.of("seal", _canonical(sealed))
+    sealed["seal"] = sealer.of("seal", _canonical(sealed))
     sealed["signature"] = signer.sign(_canonical(sealed))
     return sealed
 
@@ -105,16 +105,16 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
     from .page import html
 
     page = html(report, shown)
-    seals = yield from keys.obtain(operations)
+    sealer = yield from keys.obtain(operations)
     try:
         signer = yield from signing.obtain(operations)
         try:
-            page = f"{page}\n<!-- seal of this page: {seals.of('page', page.encode())} -->"
+            page = f"{page}\n<!-- seal of this page: {sealer.of('page', page.encode())} -->"
             return f"{page}\n<!-- signature of this page: {signer.public.id} {signer.sign(page.encode())} -->"
         finally:
             signer.wipe()
     finally:
-        seals.wipe()
+        sealer.wipe()
 
 
 def sign_text(operations: Operations, text: str) -> Flow[str | None]:
@@ -179,18 +179,18 @@ def verify(operations: Operations, sealed: SealedReport) -> Flow[None]:
 def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[str, Any]) -> Flow[None]:
     added = ("seal", "signature") if report["format"] >= _FIRST_SIGNED_FORMAT else ("seal",)
     text = _canonical({name: value for name, value in report.items() if name not in added})
-    made = (yield from _compute_legacy_seals(operations, text)) if report["format"] == 1 else []
+    expected = (yield from _compute_legacy_seals(operations, text)) if report["format"] == 1 else []
     page_seal = None
-    seals = yield from keys.find(operations)
-    if seals is not None:
-        made.append(seals.of("seal", text))
-        page_seal = None if sealed.page is None else seals.of("page", sealed.page)
-        seals.wipe()
-    if not made:
+    sealer = yield from keys.find(operations)
+    if sealer is not None:
+        expected.append(sealer.of("seal", text))
+        page_seal = None if sealed.page is None else sealer.of("page", sealed.page)
+        sealer.wipe()
+    if not expected:
         raise AuthenticationError(
             "this store has never sealed a report", hint="verify the report with the store that sealed it"
         )
-    if not any(_equal(each, str(report.get("seal"))) for each in made):
+    if not any(_equal(each, str(report.get("seal"))) for each in expected):
         raise AuthenticationError(
             "the seal does not match", hint="the report was modified, or was sealed by a different store"
         )
@@ -213,10 +213,10 @@ def _compute_legacy_seals(operations: Operations, text: bytes) -> Flow[list[str]
         return [hmac.digest(view, text, "sha256").hex()]
 
 
-def _equal(made: str, given: str) -> bool:
+def _equal(expected: str, actual: str) -> bool:
     import hmac
 
-    return hmac.compare_digest(made.encode(), given.encode("utf-8", "replace"))
+    return hmac.compare_digest(expected.encode(), actual.encode("utf-8", "replace"))
 
 
 def read(path: str) -> Flow[SealedReport]:
@@ -247,9 +247,9 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
 
     text = _TEXT_SIGNATURE.search(raw)
     if text is not None:
-        of = raw[: text.start()]
-        title = of.partition(b"\n")[0].decode("utf-8", "replace")
-        return SealedReport(title, None, (ReportSignature(text[1].decode(), text[2].decode(), of),))
+        signed_bytes = raw[: text.start()]
+        title = signed_bytes.partition(b"\n")[0].decode("utf-8", "replace")
+        return SealedReport(title, None, (ReportSignature(text[1].decode(), text[2].decode(), signed_bytes),))
     carried = EMBEDDED_REPORT.search(raw)
     try:
         report = loads(carried[1] if carried else raw, object_pairs_hook=_reject_duplicate_keys)
@@ -285,8 +285,8 @@ def _parse_page(
         signatures += (ReportSignature(signed[1].decode(), signed[2].decode(), raw),)
     elif signatures:
         signatures += (ReportSignature("", "", raw),)  # matches nothing
-    sealed = _PAGE_SEAL.search(raw)
-    page, page_seal = (raw, "") if sealed is None else (raw[: sealed.start()], sealed[1].decode())
+    match = _PAGE_SEAL.search(raw)
+    page, page_seal = (raw, "") if match is None else (raw[: match.start()], match[1].decode())
     return SealedReport(title, report, signatures, page, page_seal)
 
 
@@ -297,10 +297,10 @@ def _extract_signature(report: Mapping[str, Any]) -> ReportSignature:
 
 def _reject_duplicate_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Build a JSON object, rejecting duplicate keys: a person reads the first, but a program the last."""
-    made = dict(pairs)
-    if len(made) != len(pairs):
+    members = dict(pairs)
+    if len(members) != len(pairs):
         raise ValueError
-    return made
+    return members
 
 
 def _canonical(body: Mapping[str, Any]) -> bytes:

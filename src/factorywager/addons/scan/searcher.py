@@ -181,7 +181,7 @@ class Searcher:
             self._whole.append((first, self._compile(self._values[first : first + size])))
 
     def _search_filtered(
-        self, data: bytearray | bytes | memoryview, after: int, upto: int | None, most: int | None
+        self, data: bytearray | bytes | memoryview, after: int, upto: int | None, limit: int | None
     ) -> list[Hit]:
         if self._candidates is None:
             self._candidates = CandidateFilter(
@@ -193,15 +193,15 @@ class Searcher:
             return []
         prepared = self._compile([self._values[number] for number in chosen])
         try:
-            hits = prepared.search(data, after, upto, most)
+            hits = prepared.search(data, after, upto, limit)
         finally:
             prepared.wipe()
         return [hit._replace(stored=chosen[hit.stored]) for hit in hits]
 
     def _compile(self, values: Sequence[StoredValue]) -> _CompiledValues:
-        made = _CompiledValues(values, self._longest)
-        self.locked = self.locked and made.locked
-        return made
+        compiled = _CompiledValues(values, self._longest)
+        self.locked = self.locked and compiled.locked
+        return compiled
 
     def wipe(self) -> None:
         """Zero the forms and release the engine; nothing can be searched any more."""
@@ -279,7 +279,7 @@ class _CompiledValues:
     def _note_break(self, _number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
         self._note(len(self._anchors), 0, end, 0, None)
 
-    def _confirm_hits(self, view: memoryview, after: int, upto: int, breaks: list[int], most: int | None) -> list[Hit]:
+    def _confirm_hits(self, view: memoryview, after: int, upto: int, breaks: list[int], limit: int | None) -> list[Hit]:
         """The hits around the anchors that end after ``after`` and at ``upto`` at the latest."""
         found: list[IdenticalCopies] = []
         by_anchor: dict[int, list[IdenticalCopies]] = defaultdict(list)
@@ -296,8 +296,8 @@ class _CompiledValues:
                 at = end - behind
                 if stored in ends and at <= ends[stored]:
                     continue  # another piece of it
-                ways = by_anchor[id(anchor)]
-                for copies in ways:
+                variants = by_anchor[id(anchor)]
+                for copies in variants:
                     if copies.has(view, at):
                         break
                 else:
@@ -311,10 +311,10 @@ class _CompiledValues:
                         view, stored, at, place.begin, place.end, place.notation if escaped else form.kind
                     )
                     found.append(copies)
-                    if len(ways) < _MAX_ENCODINGS:
-                        ways.append(copies)
+                    if len(variants) < _MAX_ENCODINGS:
+                        variants.append(copies)
                 ends[stored] = copies.end
-        return [hit for copies in found for hit in copies.hits(most)]
+        return [hit for copies in found for hit in copies.hits(limit)]
 
     def _find_wrapped_regions(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
         """Return the regions where a value may span a line break in quoted-printable text."""

@@ -123,11 +123,11 @@ def gather_values(operations: Operations, scope: Scope, others: OtherValues) -> 
     Raises:
         NotFoundError: a pattern of ``only`` matches no name, so that less would be searched for than was asked.
     """
-    gathering = _ValueGatherer(operations, scope, others)
+    gatherer = _ValueGatherer(operations, scope, others)
     try:
-        return (yield from gathering.read_all())
+        return (yield from gatherer.read_all())
     except BaseException:
-        SearchValues([*gathering.values, *others.values], []).wipe()
+        SearchValues([*gatherer.values, *others.values], []).wipe()
         raise
 
 
@@ -167,7 +167,7 @@ class _ValueGatherer:
         for store, infos in listed:  # last, because a value that is still in use anywhere is not an earlier one
             with self._note_failure(store):
                 unasked |= yield from self._read_previous(store, infos)
-        values = list(_drop_unsearchable(self.values, self._left_out, demanded=bool(scope.only)))
+        values = list(_drop_unsearchable(self.values, self._left_out, is_required=bool(scope.only)))
         return SearchValues(values, [*dict.fromkeys(self._left_out)], len(unasked), [*dict.fromkeys(self._unsearched)])
 
     @contextmanager
@@ -190,11 +190,11 @@ class _ValueGatherer:
             for name, value in found.items():
                 ref = Ref(service, name)
                 try:
-                    meant = (yield from follow(self._operations, value)) if ref in self._others.variables else value
+                    resolved = (yield from follow(self._operations, value)) if ref in self._others.variables else value
                 except FactoryWagerError as error:
                     errors[name] = error
                     continue
-                stored = StoredValue((ref,), meant, infos[ref].modified, sources=(store.name,))
+                stored = StoredValue((ref,), resolved, infos[ref].modified, sources=(store.name,))
                 _add(stored, self.values, self._left_out)
             for name, problem in errors.items():
                 if problem.is_protected and operations.unlocker.ask is not None:
@@ -210,9 +210,9 @@ class _ValueGatherer:
         kept = yield from previous_versions.find_previous_versions(
             operations, refs, known, asks=earlier, revoked=earlier
         )
-        most, is_over = (None, None) if earlier else (_MAX_PREVIOUS_VERSIONS, known.is_revoked)
+        limit, is_over = (None, None) if earlier else (_MAX_PREVIOUS_VERSIONS, known.is_revoked)
         readable = yield from _unlock_previous(operations, kept.values, known, self._left_out, revoked=earlier)
-        unasked = kept.unasked | _add_previous(readable, store.name, self.values, self._left_out, most, is_over)
+        unasked = kept.unasked | _add_previous(readable, store.name, self.values, self._left_out, limit, is_over)
         return unasked - {ref for ref, info in infos.items() if info.created and info.created == info.modified}
 
     def _select_entry(self, ref: Ref) -> bool:
@@ -258,7 +258,7 @@ class _ValueGatherer:
 def _add(
     stored: StoredValue,
     values: _ValueSet,
-    left_out: list[SkippedEntry],
+    skipped_entries: list[SkippedEntry],
     is_over: Callable[[Secret], bool] | None = None,
 ) -> None:
     """Add a value and the secrets within it, which may be copied separately.
@@ -281,18 +281,18 @@ def _add(
         else:
             values.add(stored._replace(value=secret, members=(name,)))
     if not within.is_complete:
-        left_out.append(SkippedEntry(stored.refs[0], TOO_LARGE, is_replaced=stored.is_replaced, is_secret=True))
+        skipped_entries.append(SkippedEntry(stored.refs[0], TOO_LARGE, is_replaced=stored.is_replaced, is_secret=True))
 
 
 def _unlock_previous(
     operations: Operations,
     kept: Iterable[PreviousVersion],
     known: leaks.LeakRecords,
-    left_out: list[SkippedEntry],
+    skipped_entries: list[SkippedEntry],
     *,
     revoked: bool,
 ) -> Flow[list[PreviousVersion]]:
-    """Return the previous versions, with the protected ones decrypted or moved to ``left_out``."""
+    """Return the previous versions, with the protected ones decrypted or moved to ``skipped_entries``."""
     found = []
     for each in kept:
         value = each.value
@@ -302,7 +302,7 @@ def _unlock_previous(
             except StoreError as error:  # unless it is protected, it is reported as damaged
                 if error.is_protected:
                     skipped = SkippedEntry(each.ref, PROTECTED, is_replaced=True, is_secret=True)
-                    left_out += [] if skipped in left_out else [skipped]
+                    skipped_entries += [] if skipped in skipped_entries else [skipped]
                     continue
         if value is None or value is each.value:
             found.append(each)
@@ -317,8 +317,8 @@ def _add_previous(
     kept: Iterable[PreviousVersion],
     source: str,
     values: _ValueSet,
-    left_out: list[SkippedEntry],
-    most: int | None,
+    skipped_entries: list[SkippedEntry],
+    limit: int | None,
     is_over: Callable[[Secret], bool] | None,
 ) -> set[Ref]:
     """Add previous versions, those that have leaked first, then the latest; returns the entries that have more."""
@@ -327,10 +327,10 @@ def _add_previous(
         written = None if each.version is None else each.version.written
         if each.value is None:
             why = FORGOTTEN if each.version is None else f"{UNREADABLE}: a previous version is damaged"
-            left_out.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True, source=source))
-        elif most is None or number < most or each.leak is not None:
+            skipped_entries.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True, source=source))
+        elif limit is None or number < limit or each.leak is not None:
             earlier = StoredValue((each.ref,), each.value, written, is_replaced=True, is_revoked=each.is_revoked)
-            _add(earlier._replace(sources=(source,)), values, left_out, is_over)
+            _add(earlier._replace(sources=(source,)), values, skipped_entries, is_over)
         else:
             each.value.wipe()
             left.add(each.ref)
@@ -343,7 +343,7 @@ def _urgency(earlier: PreviousVersion) -> tuple[bool, float]:
 
 
 def _drop_unsearchable(
-    values: Iterable[StoredValue], left_out: list[SkippedEntry], *, demanded: bool
+    values: Iterable[StoredValue], skipped_entries: list[SkippedEntry], *, is_required: bool
 ) -> Iterator[StoredValue]:
     """Drop values so common that a match would say nothing about its origin."""
     for stored in values:
@@ -351,16 +351,16 @@ def _drop_unsearchable(
         why = None
         if _count_characters(stored.value) < MIN_VALUE_LENGTH:
             why = TOO_SHORT
-        elif text is not None and not demanded and is_ordinary(text, _names(stored)):
+        elif text is not None and not is_required and is_ordinary(text, _names(stored)):
             why = ORDINARY
         if why is None:
             yield stored
             continue
         is_secret = not stored.is_replaced and (
-            demanded or any(classify_name(name, text or "") for name in _names(stored))
+            is_required or any(classify_name(name, text or "") for name in _names(stored))
         )
         for ref, member in zip(stored.refs, stored.members or ("",) * len(stored.refs), strict=True):
-            left_out.append(SkippedEntry(ref, why, member, stored.is_replaced, is_secret))
+            skipped_entries.append(SkippedEntry(ref, why, member, stored.is_replaced, is_secret))
         stored.value.wipe()
 
 
@@ -389,17 +389,17 @@ class _ValueSet:
 
         with stored.value.bytes as view:
             digest = blake2b(view.tobytes().strip(), key=self._key).digest()  # white space around it is not secret
-        there = self._found.setdefault(digest, stored)
-        if there is stored:
+        existing = self._found.setdefault(digest, stored)
+        if existing is stored:
             return
         stored.value.wipe()
         is_entry = NOT_STORES.keys().isdisjoint(stored.sources)  # otherwise it only repeats what is known
-        if is_entry and stored.is_replaced == there.is_replaced and stored.refs[0] not in there.refs:
-            members = (*(there.members or ("",) * len(there.refs)), *(stored.members or ("",)))
-            self._found[digest] = there._replace(
-                refs=(*there.refs, *stored.refs),
+        if is_entry and stored.is_replaced == existing.is_replaced and stored.refs[0] not in existing.refs:
+            members = (*(existing.members or ("",) * len(existing.refs)), *(stored.members or ("",)))
+            self._found[digest] = existing._replace(
+                refs=(*existing.refs, *stored.refs),
                 members=members if any(members) else (),
-                sources=(*there.sources, *stored.sources),
+                sources=(*existing.sources, *stored.sources),
             )
 
     def __iter__(self) -> Iterator[StoredValue]:

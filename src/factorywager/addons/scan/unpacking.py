@@ -155,12 +155,12 @@ class ZlibDecompressor:
         return out
 
 
-def _inflate_until_damage(made: Any, data: bytes) -> bytes:
+def _inflate_until_damage(decompressor: Any, data: bytes) -> bytes:
     """The data before the damage, byte for byte, because a call that fails returns nothing."""
     out = bytearray()
     try:
         for at in range(len(data)):
-            out += made.decompress(data[at : at + 1])
+            out += decompressor.decompress(data[at : at + 1])
     except zlib.error:
         pass
     return bytes(out)
@@ -170,15 +170,15 @@ class DecompressingReader(io.RawIOBase):
     """A stream that decompresses another one.
 
     Args:
-        make: makes a decoder, for the first stream and for each one that follows it.
+        factory: makes a decoder, for the first stream and for each one that follows it.
         several: whether streams may follow one another, with padding between them.
     """
 
-    def __init__(self, raw: IO[bytes], make: Callable[[], Any], *, several: bool = True) -> None:
+    def __init__(self, raw: IO[bytes], factory: Callable[[], Any], *, several: bool = True) -> None:
         self._raw = raw
-        self._make = make
+        self._make = factory
         self._several = several
-        self._made = make()
+        self._made = factory()
         self._rest = b""
         self._is_first = True
 
@@ -213,8 +213,8 @@ class ZstdReader(io.RawIOBase):
         import zstandard
 
         self._error = zstandard.ZstdError
-        made = zstandard.ZstdDecompressor(max_window_size=_MAX_WINDOW_SIZE)
-        self._stream = made.stream_reader(raw, read_across_frames=True, closefd=False)
+        decompressor = zstandard.ZstdDecompressor(max_window_size=_MAX_WINDOW_SIZE)
+        self._stream = decompressor.stream_reader(raw, read_across_frames=True, closefd=False)
 
     def readinto(self, into: Any) -> int:
         try:
@@ -286,8 +286,8 @@ def open_zip_member(method: int, raw: IO[bytes]) -> Any:
             raise MemoryError
         settings = {"id": lzma.FILTER_LZMA1, "dict_size": max(window, 4096), "lc": head[4] % 9,
                     "lp": head[4] // 9 % 5, "pb": head[4] // 45}  # fmt: skip
-        made = lzma.LZMADecompressor(lzma.FORMAT_RAW, filters=[settings])
-        return DecompressingReader(raw, lambda: made, several=False)
+        decompressor = lzma.LZMADecompressor(lzma.FORMAT_RAW, filters=[settings])
+        return DecompressingReader(raw, lambda: decompressor, several=False)
     if method in (20, 93):
         return ZstdReader(raw)
     raise NotImplementedError
@@ -338,8 +338,8 @@ class LookaheadReader:
 class ChunkedDecoder(io.RawIOBase):
     """The base class of streams that decode data from a `LookaheadReader`, one chunk at a time."""
 
-    def __init__(self, ahead: LookaheadReader) -> None:
-        self._ahead = ahead
+    def __init__(self, reader: LookaheadReader) -> None:
+        self._ahead = reader
         self._data = b""  # not read yet
 
     def readinto(self, into: Any) -> int:
@@ -356,8 +356,8 @@ class ChunkedDecoder(io.RawIOBase):
 class ZlibStream(io.RawIOBase):
     """The zlib stream that begins here; what follows it is given back."""
 
-    def __init__(self, ahead: LookaheadReader) -> None:
-        self._ahead = ahead
+    def __init__(self, reader: LookaheadReader) -> None:
+        self._ahead = reader
         self._made = ZlibDecompressor(15)
 
     def readinto(self, into: Any) -> int:
@@ -387,25 +387,25 @@ def iter_pack_objects(raw: IO[bytes]) -> Iterator[tuple[str, ZlibStream]]:
         EOFError: it ends too early, as a pack that was being received does.
         ValueError: it is damaged.
     """
-    ahead = LookaheadReader(raw)
-    begin = ahead.take(12)
+    reader = LookaheadReader(raw)
+    begin = reader.take(12)
     if not begin.startswith(b"PACK"):  # a bundle's header ends with an empty line (gitformat-bundle(5))
-        while b"\n\n" not in ahead.rest:
-            if len(ahead.rest) > _LONGEST_HEADER or not ahead.more():
+        while b"\n\n" not in reader.rest:
+            if len(reader.rest) > _LONGEST_HEADER or not reader.more():
                 raise ValueError
-        ahead.rest = ahead.rest.partition(b"\n\n")[2]
-        begin = ahead.take(12)
+        reader.rest = reader.rest.partition(b"\n\n")[2]
+        begin = reader.take(12)
     count = int.from_bytes(begin[8:], "big")
     for number in range(count):
-        byte = ahead.take(1)[0]
+        byte = reader.take(1)[0]
         kind = byte >> 4 & 7
         while byte & 0x80:
-            byte = ahead.take(1)[0]
+            byte = reader.take(1)[0]
         if kind == 6:  # an offset is before the data
-            while ahead.take(1)[0] & 0x80:
+            while reader.take(1)[0] & 0x80:
                 pass
         elif kind == 7:  # or a name of SHA-1
-            ahead.take(20)
+            reader.take(20)
         elif kind not in _KINDS:
             raise ValueError
-        yield f"{_KINDS[kind]} {number + 1}", ZlibStream(ahead)
+        yield f"{_KINDS[kind]} {number + 1}", ZlibStream(reader)

@@ -25,15 +25,15 @@ class SyncBase:
         records: whose vault holds it; writing needs their lock.
     """
 
-    def __init__(self, records: JournalReader[AppliedChange], pairing: str) -> None:
+    def __init__(self, records: JournalReader[AppliedChange], remote_key: str) -> None:
         self.records = records
-        self._service = f"base/{pairing}"
-        self._place = Ref("places", pairing)
+        self._service = f"base/{remote_key}"
+        self._place = Ref("places", remote_key)
 
     def read(self) -> Flow[dict[str, SyncedState]]:
         """The entries in sync, by name; none before the first run."""
-        held = yield from self.records.vault.get_many(self._service, None, self.records.terms())
-        return {name: SyncedState(*loads(value.reveal())) for name, value in held.items()}
+        stored = yield from self.records.vault.get_many(self._service, None, self.records.terms())
+        return {name: SyncedState(*loads(value.reveal())) for name, value in stored.items()}
 
     def place(self) -> Flow[str | None]:
         """Where the remote's entries were at the last sync; ``None`` if unknown."""

@@ -71,24 +71,24 @@ class PlanExecutor:
     Args:
         operations: on the store in use.
         here, there: the sides.
-        ledger: held while this runs.
+        writer: held while this runs.
         base: the entries that were in sync before.
     """
 
     def __init__(
         self,
         operations: Operations,
-        pairing: SyncRemote,
+        remote: SyncRemote,
         here: SyncSide,
         there: SyncSide,
-        ledger: JournalWriter[AppliedChange],
+        writer: JournalWriter[AppliedChange],
         base: SyncBase,
     ) -> None:
         self._operations = operations
-        self._pairing = pairing
+        self._pairing = remote
         self._here = here
         self._there = there
-        self._ledger = ledger
+        self._ledger = writer
         self._base = base
 
     def run(self, plan: ChangePlan, now: int) -> Flow[SyncOutcome]:
@@ -134,16 +134,18 @@ class PlanExecutor:
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:
                 kept[str(number)] = former
         journal = yield from self._ledger.begin(items, kept, now)
-        for _, alike in groupby(todo, lambda change: change.action):  # all new values are there before any deletion
-            changes = list(alike)
+        for _, group in groupby(todo, lambda change: change.action):  # all new values are there before any deletion
+            changes = list(group)
             is_one_file = yield from self._target(changes[0]).is_one_file()
             yield from self._source(changes[0]).read_ahead([change.name for change in changes])
             for planned in [changes] if is_one_file else _split(changes):
                 failed |= _find_orphaned(planned, failed)
-                some = [change for change in planned if change.name not in failed]
-                bring = self._apply_in_one_write(some) if is_one_file else self._try_each(some, self._apply_change)
-                ended, failure = yield from bring
-                yield from self._record(some, ended, done, failed)
+                batch = [change for change in planned if change.name not in failed]
+                apply_batch = (
+                    self._apply_in_one_write(batch) if is_one_file else self._try_each(batch, self._apply_change)
+                )
+                ended, failure = yield from apply_batch
+                yield from self._record(batch, ended, done, failed)
                 if failure is not None:
                     return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
         yield from self._ledger.set_stage(journal, Stage.DONE)
@@ -157,18 +159,16 @@ class PlanExecutor:
         failed: dict[str, FactoryWagerError],
     ) -> Flow[None]:
         """Add the changes that were tried to ``done`` or ``failed``, and remember the entries that are in sync."""
-        in_step: dict[str, SyncedState | None] = {}
+        in_sync: dict[str, SyncedState | None] = {}
         for change in changes:
             state = ended.get(change.name)
             if isinstance(state, SideState):
-                goes_there = change.action.changes_remote
-                in_step[change.name] = make_synced_state(
-                    *((change.here, state) if goes_there else (state, change.there))
-                )
+                is_push = change.action.changes_remote
+                in_sync[change.name] = make_synced_state(*((change.here, state) if is_push else (state, change.there)))
                 done.append(change)
             elif state is not None:
                 failed[change.name] = state
-        yield from self._base.write_many(in_step)
+        yield from self._base.write_many(in_sync)
 
     def _source(self, change: EntryChange) -> SyncSide:
         return self._here if change.action.changes_remote else self._there
@@ -213,9 +213,9 @@ class PlanExecutor:
         ready: dict[str, tuple[Secret | None, SideState]] = {}
         failure = None
         try:
-            for some in _split(changes):  # each has a timeout of its own
-                fetched, failure = yield from self._try_each(some, self._fetch)
-                for change in some:
+            for batch in _split(changes):  # each has a timeout of its own
+                fetched, failure = yield from self._try_each(batch, self._fetch)
+                for change in batch:
                     if isinstance(found := fetched.get(change.name), FactoryWagerError):
                         ended[change.name] = found
                     elif change.name in fetched:

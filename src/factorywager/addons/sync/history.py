@@ -58,10 +58,10 @@ class SyncHistory:
         here, there: the sides; those that keep no marks count as having seen every run.
     """
 
-    def __init__(self, records: JournalReader[AppliedChange], pairing: str, here: SyncSide, there: SyncSide) -> None:
+    def __init__(self, records: JournalReader[AppliedChange], remote_key: str, here: SyncSide, there: SyncSide) -> None:
         self._records = records
-        self._service = f"runs/{pairing}"
-        self._ended = Ref("ended", pairing)
+        self._service = f"runs/{remote_key}"
+        self._ended = Ref("ended", remote_key)
         self._sides = (here, there)
         self._runs: list[str] = []
         self._seen = RunsSeen(0, 0)
@@ -172,10 +172,10 @@ class SyncHistory:
             name: NO_COMMON_STATE
             if any(
                 is_ahead
-                and name in held
-                and held[name].fingerprint == each.fingerprint
-                and held[name].revision != revision
-                for is_ahead, held, revision in zip(self._ahead, (here, there), (each.here, each.there), strict=True)
+                and name in current
+                and current[name].fingerprint == each.fingerprint
+                and current[name].revision != revision
+                for is_ahead, current, revision in zip(self._ahead, (here, there), (each.here, each.there), strict=True)
             )
             else each
             for name, each in known.items()
@@ -199,9 +199,9 @@ class SyncHistory:
 
     def _read_snapshots(self) -> Flow[list[dict[str, SyncedState | None]]]:
         """The entries in sync before each run, of those that it was to change."""
-        held = yield from self._records.vault.get_many(self._service, None, self._records.terms())
-        said = [loads(held[run].reveal()) if run in held else {} for run in self._runs]
-        return [{name: None if each is None else SyncedState(*each) for name, each in run.items()} for run in said]
+        stored = yield from self._records.vault.get_many(self._service, None, self._records.terms())
+        snapshots = [loads(stored[run].reveal()) if run in stored else {} for run in self._runs]
+        return [{name: None if each is None else SyncedState(*each) for name, each in run.items()} for run in snapshots]
 
 
 def find_common_state(
@@ -221,19 +221,19 @@ def find_common_state(
     for name in {*known, *(name for run in before for name in run)}:
         states = _states(name, before, known)
         places = [
-            (_find_last_synced_run(states, print_, reached), print_)
-            for print_, reached in (
+            (_find_last_synced_run(states, fingerprint_, reached), fingerprint_)
+            for fingerprint_, reached in (
                 (_get_fingerprint(here.get(name)), seen.here),
                 (_get_fingerprint(there.get(name)), seen.there),
             )
         ]
         if any(at is None for at, _ in places):
             continue
-        (early, print_), (late, _) = sorted(places, key=lambda place: place[0] or 0)
+        (early, fingerprint_), (late, _) = sorted(places, key=lambda place: place[0] or 0)
         since = [state for at, state in states if at >= (early or 0)]
         is_later = len(since) > sum(at >= (late or 0) for at, _ in states)
         # both have written it since then, even if the later one has the same value again
-        state = NO_COMMON_STATE if is_later and print_ != _get_fingerprint(since[0]) else since[0]
+        state = NO_COMMON_STATE if is_later and fingerprint_ != _get_fingerprint(since[0]) else since[0]
         if state is not None:
             found[name] = state
     return found
@@ -260,8 +260,8 @@ def _states(
     return states
 
 
-def _get_fingerprint(held: SideState | SyncedState | None) -> str | None:
-    return None if held is None else held.fingerprint
+def _get_fingerprint(state: SideState | SyncedState | None) -> str | None:
+    return None if state is None else state.fingerprint
 
 
 def _find_last_synced_run(
@@ -272,7 +272,7 @@ def _find_last_synced_run(
     It may have a later value than its mark shows, as after a copy that was made during a run.  Without a mark, its
     value shows the number, if it was in sync only once.
     """
-    alike = [at for at, state in states if at >= (reached or 0) and _get_fingerprint(state) == fingerprint]
+    matching = [at for at, state in states if at >= (reached or 0) and _get_fingerprint(state) == fingerprint]
     if reached is None:
-        return alike[0] if len(alike) == 1 else None
-    return alike[0] if alike else reached
+        return matching[0] if len(matching) == 1 else None
+    return matching[0] if matching else reached

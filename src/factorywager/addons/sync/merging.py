@@ -192,16 +192,16 @@ def detect_renames(changes: Sequence[EntryChange]) -> list[EntryChange]:
 
 def hold_back(
     changes: Sequence[EntryChange],
-    pairing: SyncRemote,
+    remote: SyncRemote,
     consent: SyncConsent,
-    strangers: Collection[str],
+    foreign: Collection[str],
     rotating: Collection[str],
     total: int,
 ) -> list[EntryChange]:
     """Return the changes, each marked with the reason to withhold it, if any.
 
     Args:
-        strangers: entries there that others maintain.
+        foreign: entries there that others maintain.
         rotating: entries here whose rotation is not finished.
         total: how many entries were in sync before.
     """
@@ -218,14 +218,14 @@ def hold_back(
             return change.held
         if change.name in rotating:
             return "a rotation is in progress"
-        if not (pairing.pushes if action.changes_remote else pairing.pulls):
+        if not (remote.pushes if action.changes_remote else remote.pulls):
             return f"this remote is {'pull' if action.changes_remote else 'push'}-only"
-        if change.name in strangers and change.name not in consent.adopt:
+        if change.name in foreign and change.name not in consent.adopt:
             return "created on the remote outside this sync; use --adopt to allow changes"
         if action.deletes:
             if consent.deletions == len(deletions):
                 return None
-            if not (pairing.deletes or consent.prune):
+            if not (remote.deletes or consent.prune):
                 if change.renamed is not None:
                     return f"renamed to {change.renamed}; use --prune to delete the old name"
                 return "deleted on one side; use --prune to delete it on the other"

@@ -60,12 +60,14 @@ class SyncAttempt:
 
     Args:
         records: the file is stored beside them; writing needs their lock.
-        prints: the records' fingerprints.
-        pairing: the remote's key.
+        fingerprints: the records' fingerprints.
+        remote_key: the remote's key.
     """
 
-    def __init__(self, records: JournalReader[AppliedChange], prints: Fingerprints, pairing: str) -> None:
-        self._path = f"{records.directory}{os.sep}begun-{prints.of('attempt', pairing.encode())[:SHOWN_DIGITS]}"
+    def __init__(self, records: JournalReader[AppliedChange], fingerprints: Fingerprints, remote_key: str) -> None:
+        self._path = (
+            f"{records.directory}{os.sep}begun-{fingerprints.of('attempt', remote_key.encode())[:SHOWN_DIGITS]}"
+        )
         self._deadline = records.terms().deadline
 
     def begin(self, latest: Journal[AppliedChange] | None, now: int) -> Flow[None]:
@@ -86,7 +88,7 @@ class SyncAttempt:
         """The beginning of a run that was interrupted before it changed anything, if there was one since ``latest``."""
         try:
             with open(self._path, encoding="ascii") as file:
-                begun, _, before = file.read().partition(" ")
+                started_at, _, before = file.read().partition(" ")
         except FileNotFoundError:
             return None
-        return int(begun) if before == ("" if latest is None else latest.identity) else None
+        return int(started_at) if before == ("" if latest is None else latest.identity) else None

@@ -50,18 +50,18 @@ def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
         ArgumentValueError: two of them have an entry in common: each would undo the other's changes.
     """
     found: dict[str, SyncRemote] = {}
-    for name, said in manifest.sync.items():
-        direction = said.get("direction", "both")
+    for name, config in manifest.sync.items():
+        direction = config.get("direction", "both")
         new = SyncRemote(
             name,
             f"{manifest.project}/{name}",
-            said["store"],
+            config["store"],
             service,
-            said.get("service", service),
-            said.get("prefix", ""),
+            config.get("service", service),
+            config.get("prefix", ""),
             pulls=direction != "push",
             pushes=direction != "pull",
-            deletes=said.get("delete") == "both",
+            deletes=config.get("delete") == "both",
         )
         for other in found.values():
             near = new.prefix.startswith(other.prefix) or other.prefix.startswith(new.prefix)

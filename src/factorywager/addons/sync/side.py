@@ -77,11 +77,16 @@ class SyncSide:
     """
 
     def __init__(
-        self, operations: Operations, service: str, prints: Fingerprints, prefix: str = "", marked: Ref | None = None
+        self,
+        operations: Operations,
+        service: str,
+        fingerprints: Fingerprints,
+        prefix: str = "",
+        marked: Ref | None = None,
     ) -> None:
         self.operations = operations.declared().online().stored()
         self.service = service
-        self._prints = prints
+        self._prints = fingerprints
         self._prefix = prefix
         self._keys: dict[str, str] = {}
         self._names: dict[str, str] = {}
@@ -139,17 +144,19 @@ class SyncSide:
             StoreError: it cannot report all of its entries: nothing may be concluded from the others.
         """
         if not (yield from self.revises()):
-            held = yield from self._read(None)
-            late = [name for name, state in known.items() if held.get(name, ABSENT).fingerprint != state.fingerprint]
-            for name in late:
-                held.pop(name, None)
-            return held | (yield from self._read(late))
+            current = yield from self._read(None)
+            changed = [
+                name for name, state in known.items() if current.get(name, ABSENT).fingerprint != state.fingerprint
+            ]
+            for name in changed:
+                current.pop(name, None)
+            return current | (yield from self._read(changed))
         found = yield from self.operations.administer(
             Verb.LIST, lambda store, terms: cast("Revises", store).revisions(self.service, terms), self.service
         )
         revisions = self._to_merge_names(found)
-        late = [name for name, state in known.items() if revisions.get(name) != state.revision or not state.revision]
-        revisions |= yield from self._look_up_revisions(late, known)
+        changed = [name for name, state in known.items() if revisions.get(name) != state.revision or not state.revision]
+        revisions |= yield from self._look_up_revisions(changed, known)
         same = {
             name: known[name]
             for name, revision in revisions.items()
@@ -315,13 +322,13 @@ class SyncSide:
         if not names or not isinstance((yield from self._serving()), LooksUpRevision):
             return {}
 
-        def look(store: object, terms: Terms) -> Flow[dict[str, str | None]]:
+        def read_revisions(store: object, terms: Terms) -> Flow[dict[str, str | None]]:
             def one(name: str) -> Flow[str | None]:
                 return cast("LooksUpRevision", store).revision(self.ref(name), known[name].revision, terms)
 
             return map_names(names, one, terms)
 
-        found = yield from self.operations.administer(Verb.LIST, look, self.service)
+        found = yield from self.operations.administer(Verb.LIST, read_revisions, self.service)
         return {name: revision for name, revision in found.items() if revision is not None}
 
     def revises(self) -> Flow[bool]:

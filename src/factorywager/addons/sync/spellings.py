@@ -50,26 +50,26 @@ def pair_spellings(
     seen = {entry_name(name): name for name in (*here.names, *there.names, *known) if is_variable(name)}
     undeclared = {entry: name for entry, name in seen.items() if entry != name and declared.isdisjoint((entry, name))}
     keys: tuple[dict[str, str], dict[str, str]] = ({}, {})
-    twins, labels, base = {}, {**project.labels}, {**known}
+    duplicates, labels, base = {}, {**project.labels}, {**known}
     for entry, variable in (undeclared | {**project.variables}).items():
         is_declared = entry in project.variables
-        held = [_find_keys(side, entry, variable) for side in (here, there)]
-        if any(len(each) > 1 for each in held):
+        found_keys = [_find_keys(side, entry, variable) for side in (here, there)]
+        if any(len(each) > 1 for each in found_keys):
             if is_declared:
-                twins[entry] = labels.pop(entry)
+                duplicates[entry] = labels.pop(entry)
             continue
-        present = {key for each in held for key in each}
+        present = {key for each in found_keys for key in each}
         recorded = [name for name in (entry, variable) if name in known]
         fitting = [name for name in recorded if name in present] or recorded
         name = fitting[0] if fitting else variable if present == {variable} and not is_declared else entry
         if len(present) > 1 and len({known[each].fingerprint for each in recorded}) > 1:
             del base[entry], base[variable]  # they were synced separately, so neither is the common state
-        for side, own, found in zip((here, there), keys, held, strict=True):
+        for side, side_keys, found in zip((here, there), keys, found_keys, strict=True):
             new = (variable if side.prefers_variables else entry) if is_declared else name
-            own[name] = found[0] if found else new
+            side_keys[name] = found[0] if found else new
         if is_declared or len(present) > 1:
             labels[name] = variable
-    return MatchedSpellings(*keys, base, twins, labels)
+    return MatchedSpellings(*keys, base, duplicates, labels)
 
 
 def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
@@ -82,8 +82,8 @@ def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Co
     """Return the consent with the user's variable or entry names converted to the merge's names."""
     aliases = {alias: name for name, label in labels.items() if name in names for alias in (label, entry_name(label))}
 
-    def translate(given: Collection[str]) -> list[str]:
-        return [name if name in names else aliases.get(name, name) for name in given]
+    def translate(user_names: Collection[str]) -> list[str]:
+        return [name if name in names else aliases.get(name, name) for name in user_names]
 
     return consent._replace(
         adopt=translate(consent.adopt),
@@ -93,11 +93,11 @@ def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Co
     )
 
 
-def hold_twins(changes: Sequence[EntryChange], twins: Mapping[str, str]) -> list[EntryChange]:
+def withhold_duplicates(changes: Sequence[EntryChange], duplicates: Mapping[str, str]) -> list[EntryChange]:
     """Withhold the pushes that would give the remote a second spelling of a variable."""
     reasons = {
         name: f"stored as both {variable} and {entry}; keep only one"
-        for entry, variable in twins.items()
+        for entry, variable in duplicates.items()
         for name in (entry, variable)
     }
     return [

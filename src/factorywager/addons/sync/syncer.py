@@ -35,7 +35,7 @@ from .merging import (
 from .record import JOURNAL_KIND, AppliedChange, SyncAttempt
 from .remote import SyncRemote
 from .side import ABSENT, SideState, SyncSide
-from .spellings import MatchedSpellings, ProjectNames, hold_twins, pair_spellings, translate_consent
+from .spellings import MatchedSpellings, ProjectNames, pair_spellings, translate_consent, withhold_duplicates
 from .undo import restore_entries
 
 _NONE: Final = SyncConsent()
@@ -86,13 +86,13 @@ class Syncer:
         self,
         operations: Operations,
         other: Operations,
-        pairing: SyncRemote,
+        remote: SyncRemote,
         now: int,
         project: ProjectNames | None = None,
         copies: TeamCopies | None = None,
     ) -> None:
         self._copies = copies
-        self.pairing = pairing
+        self.pairing = remote
         self._project = project
         self._spellings = MatchedSpellings({}, {}, {}, {}, {})  # of the latest look
         self._operations = operations
@@ -105,8 +105,8 @@ class Syncer:
     def plan(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
         """The changes that a run would make; values are read only where something has changed."""
         records = yield from self._open_reader()
-        prints = (yield from records.fingerprints()) or Fingerprints()
-        plan, _ = yield from self._plan(prints, SyncBase(records, self.pairing.key), consent)
+        fingerprints = (yield from records.fingerprints()) or Fingerprints()
+        plan, _ = yield from self._plan(fingerprints, SyncBase(records, self.pairing.key), consent)
         return plan
 
     def check_writable(self, plan: ChangePlan) -> Flow[dict[str, FactoryWagerError]]:
@@ -115,11 +115,11 @@ class Syncer:
 
     def plan_for_saving(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
         """Make a plan whose seal `apply` can verify later. Creates the records' key if there is none."""
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         try:
-            yield from ledger.ensure_vault()
+            yield from writer.ensure_vault()
         finally:
-            ledger.close()
+            writer.close()
         return (yield from self.plan(consent))
 
     def runs(self) -> Flow[list[Journal[AppliedChange]]]:
@@ -149,12 +149,12 @@ class Syncer:
             ConflictError: something has changed since that plan was made; or undoing was interrupted.
             StoreError: one of the stores cannot report its entries.
         """
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         attempt = None
         try:
-            yield from ledger.ensure_vault()
-            journals = yield from ledger.drop_expired(self._now)
-            attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
+            yield from writer.ensure_vault()
+            journals = yield from writer.drop_expired(self._now)
+            attempt = SyncAttempt(writer.records, writer.fingerprints, self.pairing.key)
             yield from attempt.begin(self._latest(journals), self._now)
             for journal in journals:
                 if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
@@ -162,21 +162,21 @@ class Syncer:
                         "the last `fw sync undo` was interrupted", hint="run `fw sync undo` again to finish it"
                     )
                 if journal.unfinished:  # what it did not do is planned again
-                    yield from ledger.set_stage(journal, Stage.DONE)
-            base = SyncBase(ledger.records, self.pairing.key)
-            plan, look = yield from self._plan(ledger.fingerprints, base, consent)
+                    yield from writer.set_stage(journal, Stage.DONE)
+            base = SyncBase(writer.records, self.pairing.key)
+            plan, comparison = yield from self._plan(writer.fingerprints, base, consent)
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
                     "the plan is out of date: secrets have changed since it was created",
                     hint="run `fw sync plan` to review the current changes",
                 )
             agree(plan)
-            yield from self._begin(base, plan, look)
-            here, there = self._spell_sides(ledger.fingerprints)
-            execution = PlanExecutor(self._operations, self.pairing, here, there, ledger, base)
+            yield from self._begin(base, plan, comparison)
+            here, there = self._spell_sides(writer.fingerprints)
+            execution = PlanExecutor(self._operations, self.pairing, here, there, writer, base)
             outcome = yield from execution.run(plan, self._now)
             if outcome.failure is None:
-                yield from _end(look.course)
+                yield from _end(comparison.course)
             if self._copies is not None:
                 equal = [each.name for each in plan.changes if each.action is SyncAction.NONE and each.held is None]
                 pairs = self._list_pairs([*equal, *(each.name for each in outcome.done)], here, there)
@@ -185,7 +185,7 @@ class Syncer:
         finally:
             if attempt is not None:
                 attempt.end()
-            ledger.close()
+            writer.close()
 
     def undo(self) -> Flow[UndoneSync]:
         """Undo the latest run: every entry that it has changed gets its former value, unless it was changed since.
@@ -195,38 +195,44 @@ class Syncer:
                 undoes the one before.
             AccessDeniedError, …: an entry cannot have its former value; the others have theirs.
         """
-        ledger = yield from (yield from self._open_reader()).open_writer()
+        writer = yield from (yield from self._open_reader()).open_writer()
         try:
-            latest = self._latest((yield from ledger.journals()))
-            attempt = SyncAttempt(ledger.records, ledger.fingerprints, self.pairing.key)
-            vain = attempt.find_aborted_start(latest)
+            latest = self._latest((yield from writer.journals()))
+            attempt = SyncAttempt(writer.records, writer.fingerprints, self.pairing.key)
+            aborted_at = attempt.find_aborted_start(latest)
             attempt.end()
-            _require_undoable(latest, vain)
+            _require_undoable(latest, aborted_at)
             assert latest is not None
-            journal = yield from ledger.set_stage(latest, Stage.UNDOING)
-            base = SyncBase(ledger.records, self.pairing.key)
-            sides = self._sides(ledger.fingerprints)
-            look = yield from self._compare(base, *sides, journal.items)
-            yield from _record_run_start(base, look, {item.name for item in journal.items})
+            journal = yield from writer.set_stage(latest, Stage.UNDOING)
+            base = SyncBase(writer.records, self.pairing.key)
+            sides = self._sides(writer.fingerprints)
+            comparison = yield from self._compare(base, *sides, journal.items)
+            yield from _record_run_start(base, comparison, {item.name for item in journal.items})
             for item in journal.items if sides[1].store == "team" else ():  # going back is no change of one side
                 forget_copy(sides[0].store, sides[0].ref(item.name))
-            outcomes, failure = yield from restore_entries(ledger, journal, base, sides, (look.here, look.there))
+            outcomes, failure = yield from restore_entries(
+                writer, journal, base, sides, (comparison.here, comparison.there)
+            )
             if failure is not None:  # the run can be undone again, and keeps no other from beginning
-                yield from ledger.set_stage(journal, Stage.DONE)
+                yield from writer.set_stage(journal, Stage.DONE)
                 raise failure
-            yield from _end(look.course)
-            yield from ledger.drop(journal)
+            yield from _end(comparison.course)
+            yield from writer.drop(journal)
             return UndoneSync(journal.begun, outcomes)
         finally:
-            ledger.close()
+            writer.close()
 
     def find_run_to_undo(self) -> Flow[Journal[AppliedChange]]:
         """The run that `undo` would undo; raises the same errors, and writes nothing."""
         records = yield from self._open_reader()
-        prints = yield from records.fingerprints()
+        fingerprints = yield from records.fingerprints()
         latest = self._latest((yield from records.journals()))
-        vain = None if prints is None else SyncAttempt(records, prints, self.pairing.key).find_aborted_start(latest)
-        return _require_undoable(latest, vain)
+        aborted_at = (
+            None
+            if fingerprints is None
+            else SyncAttempt(records, fingerprints, self.pairing.key).find_aborted_start(latest)
+        )
+        return _require_undoable(latest, aborted_at)
 
     def label(self, name: str) -> str:
         """What the user calls an entry: in a project, its variable."""
@@ -253,69 +259,71 @@ class Syncer:
         for side, keys in ((here, self._spellings.here), (there, self._spellings.there)):
             side.assign_keys(keys)
             side.assign_keys({item.name: item.key or item.name for item in undone if item.there == (side is there)})
-        held_here = yield from here.states(
+        local_states = yield from here.states(
             {name: SideState(each.here, each.fingerprint) for name, each in known.items()}
         )
-        held_there = yield from there.states(
+        remote_states = yield from there.states(
             {name: SideState(each.there, each.fingerprint) for name, each in known.items()}
         )
-        course = SyncHistory(base.records, self.pairing.key, here, there)
-        yield from course.read()
+        history = SyncHistory(base.records, self.pairing.key, here, there)
+        yield from history.read()
         older: str | None = None
-        if (yield from self._is_elsewhere(base, known, held_there)):
+        if (yield from self._is_elsewhere(base, known, remote_states)):
             known = {}
         else:
-            known, older = yield from course.common(known, held_here, held_there)
-        return _Comparison(held_here, held_there, known, older, course)
+            known, older = yield from history.common(known, local_states, remote_states)
+        return _Comparison(local_states, remote_states, known, older, history)
 
-    def _plan(self, prints: Fingerprints, base: SyncBase, consent: SyncConsent) -> Flow[tuple[ChangePlan, _Comparison]]:
-        here, there = self._sides(prints)
-        look = yield from self._compare(base, here, there)
-        held_here, held_there, known, older, course = look
+    def _plan(
+        self, fingerprints: Fingerprints, base: SyncBase, consent: SyncConsent
+    ) -> Flow[tuple[ChangePlan, _Comparison]]:
+        here, there = self._sides(fingerprints)
+        comparison = yield from self._compare(base, here, there)
+        local_states, remote_states, known, older, history = comparison
         compared = known
-        if there.store in _RESTORABLE_STORES and (yield from course.was_rolled_back(known, held_there)):
+        if there.store in _RESTORABLE_STORES and (yield from history.was_rolled_back(known, remote_states)):
             older = "there" if older is None else "both"
             compared = {**known} | {
                 name: NO_COMMON_STATE
                 for name, each in known.items()
-                if held_there.get(name, ABSENT).fingerprint != each.fingerprint
+                if remote_states.get(name, ABSENT).fingerprint != each.fingerprint
             }
         if older is None:
-            known = compared = {**known} | (yield from self._find_equal_since(look, here, there))
-            look = look._replace(known=known)
-        found = merge(held_here, held_there, compared)
-        seal = prints.of("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
+            known = compared = {**known} | (yield from self._find_equal_since(comparison, here, there))
+            comparison = comparison._replace(known=known)
+        found = merge(local_states, remote_states, compared)
+        seal = fingerprints.of("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
         consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
         times = (
             ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
         )
         changes = detect_renames(resolve_conflicts(found, consent, *times))
-        there_already = [
-            each.name for each in changes if each.action.changes_remote and each.there.revision is not None
-        ]
-        strangers = yield from there.find_foreign(there_already, self.pairing.identity)
+        overwritten = [each.name for each in changes if each.action.changes_remote and each.there.revision is not None]
+        foreign = yield from there.find_foreign(overwritten, self.pairing.identity)
         rotating = {here.get_name(key) for key in (yield from self._find_rotating())}
-        changes = hold_twins(changes, self._spellings.twins)
-        changes = hold_back(changes, self.pairing, consent, strangers, rotating, len(known))
+        changes = withhold_duplicates(changes, self._spellings.twins)
+        changes = hold_back(changes, self.pairing, consent, foreign, rotating, len(known))
         for side in (here, there):
             for deletes in (False, True):
-                changes = yield from _hold_forbidden(changes, side, goes_there=side is there, deletes=deletes)
-        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins), look
+                changes = yield from _hold_forbidden(changes, side, is_push=side is there, deletes=deletes)
+        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins), comparison
 
-    def _find_equal_since(self, look: _Comparison, here: SyncSide, there: SyncSide) -> Flow[dict[str, SyncedState]]:
+    def _find_equal_since(
+        self, comparison: _Comparison, here: SyncSide, there: SyncSide
+    ) -> Flow[dict[str, SyncedState]]:
         """The common state of entries that `run` takes for unchanged on one side: a rotation may have updated both."""
         if self._copies is None:
             return {}
         names = [
             name
-            for name in {*look.known, *(look.here.keys() & look.there.keys())}
-            if look.here.get(name, ABSENT).fingerprint != look.there.get(name, ABSENT).fingerprint
-            and look.known.get(name) != NO_COMMON_STATE
+            for name in {*comparison.known, *(comparison.here.keys() & comparison.there.keys())}
+            if comparison.here.get(name, ABSENT).fingerprint != comparison.there.get(name, ABSENT).fingerprint
+            and comparison.known.get(name) != NO_COMMON_STATE
         ]
         pairs, found = self._list_pairs(names, here, there), {}
         for pair, changed in (yield from self._copies.find_changes(pairs)).items():
             name = pairs[pair]
-            revision, fingerprint, _ = (look.here if changed == "team" else look.there).get(name, ABSENT)
+            revision, fingerprint, _ = (comparison.here if changed == "team" else comparison.there).get(name, ABSENT)
             if fingerprint and revision and changed in ("own", "team"):
                 found[name] = SyncedState(fingerprint, *((revision, "") if changed == "team" else ("", revision)))
         return found
@@ -326,10 +334,10 @@ class Syncer:
         return {pair: name for pair, name in found.items() if pair is not None and pair.team == there.ref(name)}
 
     def _is_elsewhere(
-        self, base: SyncBase, known: Mapping[str, SyncedState], held: Mapping[str, SideState]
+        self, base: SyncBase, known: Mapping[str, SyncedState], states: Mapping[str, SideState]
     ) -> Flow[bool]:
         """Whether the other store is not the same as before, so that nothing follows from entries that it lacks."""
-        if any(name in held and held[name].revision == each.there for name, each in known.items()):
+        if any(name in states and states[name].revision == each.there for name, each in known.items()):
             return False  # the same place, though it may be called otherwise now
         return (yield from base.place()) not in (None, (yield from self._place()))
 
@@ -348,7 +356,7 @@ class Syncer:
 
     # --- applying ---------------------------------------------------------------------------------
 
-    def _begin(self, base: SyncBase, plan: ChangePlan, look: _Comparison) -> Flow[None]:
+    def _begin(self, base: SyncBase, plan: ChangePlan, comparison: _Comparison) -> Flow[None]:
         """Remember the state that the plan was made from, and the entries that are in sync already: both sides got the
         same value, or a killed run has brought it.
         """
@@ -357,9 +365,9 @@ class Syncer:
             for change in plan.changes
             if change.action is SyncAction.NONE and change.held is None
         }
-        changed = {name: each for name, each in now.items() if each != look.known.get(name)}
+        changed = {name: each for name, each in now.items() if each != comparison.known.get(name)}
         yield from _record_run_start(
-            base, look, {*changed, *(change.name for change in plan.changes if change.will_apply)}
+            base, comparison, {*changed, *(change.name for change in plan.changes if change.will_apply)}
         )
         yield from base.write_many(changed)
         place = yield from self._place()
@@ -368,18 +376,18 @@ class Syncer:
 
     # --- within -----------------------------------------------------------------------------------
 
-    def _sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
-        pairing = self.pairing
+    def _sides(self, fingerprints: Fingerprints) -> tuple[SyncSide, SyncSide]:
+        remote = self.pairing
         # a copy of the records has the same name for it, and other records have another
-        marked = Ref(SYNCS, f"{pairing.key}/{prints.of('mark', pairing.key.encode())[:SHOWN_DIGITS]}")
+        marked = Ref(SYNCS, f"{remote.key}/{fingerprints.of('mark', remote.key.encode())[:SHOWN_DIGITS]}")
         return (
-            SyncSide(self._operations, pairing.here, prints, marked=marked),
-            SyncSide(self._other, pairing.there, prints, pairing.prefix, marked if pairing.pushes else None),
+            SyncSide(self._operations, remote.here, fingerprints, marked=marked),
+            SyncSide(self._other, remote.there, fingerprints, remote.prefix, marked if remote.pushes else None),
         )
 
-    def _spell_sides(self, prints: Fingerprints) -> tuple[SyncSide, SyncSide]:
+    def _spell_sides(self, fingerprints: Fingerprints) -> tuple[SyncSide, SyncSide]:
         """The sides, with the keys that the latest plan was made for."""
-        here, there = self._sides(prints)
+        here, there = self._sides(fingerprints)
         here.assign_keys(self._spellings.here)
         there.assign_keys(self._spellings.there)
         return here, there
@@ -398,13 +406,13 @@ class Syncer:
         return self._records
 
 
-def _require_undoable(latest: Journal[AppliedChange] | None, vain: int | None) -> Journal[AppliedChange]:
+def _require_undoable(latest: Journal[AppliedChange] | None, aborted_at: int | None) -> Journal[AppliedChange]:
     """Return the latest run, unless a later one was aborted before it changed anything."""
     if latest is None:
         raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
-    if vain is not None:
+    if aborted_at is not None:
         raise NotFoundError(
-            f"nothing to undo: the sync from {_format_time(vain)} was interrupted before it changed anything",
+            f"nothing to undo: the sync from {_format_time(aborted_at)} was interrupted before it changed anything",
             hint=f"run `fw sync undo` again to undo the earlier sync from {_format_time(latest.begun)}",
         )
     return latest
@@ -414,31 +422,35 @@ def _format_time(seconds: int) -> str:
     return datetime.fromtimestamp(seconds, UTC).isoformat(timespec="seconds")
 
 
-def _record_run_start(base: SyncBase, look: _Comparison, names: Collection[str]) -> Flow[None]:
+def _record_run_start(base: SyncBase, comparison: _Comparison, names: Collection[str]) -> Flow[None]:
     """Begin a run, which may change these entries, from what both sides have in common."""
     known = yield from base.read()
-    former = {name: look.known.get(name) for name in {*known, *look.known} if known.get(name) != look.known.get(name)}
-    if former or names or (known and not look.course.is_marked):
+    former = {
+        name: comparison.known.get(name)
+        for name in {*known, *comparison.known}
+        if known.get(name) != comparison.known.get(name)
+    }
+    if former or names or (known and not comparison.course.is_marked):
         yield from base.write_many(former)
-        yield from look.course.begin(look.known, names)
-        yield from look.course.mark()
+        yield from comparison.course.begin(comparison.known, names)
+        yield from comparison.course.mark()
 
 
-def _end(course: SyncHistory) -> Flow[None]:
+def _end(history: SyncHistory) -> Flow[None]:
     """Mark both sides as having seen a whole run; what it has done stays if that fails."""
     with suppress(StoreError):
-        yield from course.end()
+        yield from history.end()
 
 
 def _hold_forbidden(
-    changes: list[EntryChange], side: SyncSide, *, goes_there: bool, deletes: bool
+    changes: list[EntryChange], side: SyncSide, *, is_push: bool, deletes: bool
 ) -> Flow[list[EntryChange]]:
     """Withhold the changes that the side's store would reject."""
     names = [
         change.name
         for change in changes
-        if change.will_apply and (change.action.changes_remote, change.action.deletes) == (goes_there, deletes)
+        if change.will_apply and (change.action.changes_remote, change.action.deletes) == (is_push, deletes)
     ]
-    refused = yield from side.refused(names, deletes=deletes)
-    why = f"no permission to {'delete' if deletes else 'write'} it {'on the remote' if goes_there else 'in your store'}"
-    return [change._replace(held=why) if change.name in refused else change for change in changes]
+    rejected = yield from side.refused(names, deletes=deletes)
+    why = f"no permission to {'delete' if deletes else 'write'} it {'on the remote' if is_push else 'in your store'}"
+    return [change._replace(held=why) if change.name in rejected else change for change in changes]

@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 
 def restore_entries(
-    ledger: JournalWriter[AppliedChange],
+    writer: JournalWriter[AppliedChange],
     journal: Journal[AppliedChange],
     base: SyncBase,
     sides: Sequence[SyncSide],
-    held: Sequence[Mapping[str, SideState]],
+    side_states: Sequence[Mapping[str, SideState]],
 ) -> Flow[tuple[list[tuple[AppliedChange, bool]], FactoryWagerError | None]]:
     """Restore every entry that was not changed since the run.
 
@@ -32,7 +32,7 @@ def restore_entries(
     Returns:
         Whether each entry has its previous value again; and the first error of those that could not be written.
     """
-    states = [held[item.there].get(item.name, ABSENT) for item in journal.items]
+    states = [side_states[item.there].get(item.name, ABSENT) for item in journal.items]
     due = {
         number: now
         for number, (item, now) in enumerate(zip(journal.items, states, strict=True))
@@ -41,8 +41,8 @@ def restore_entries(
     written: dict[str, SideState | FactoryWagerError] = {}
     for there, side in enumerate(sides):
         if (yield from side.is_one_file()):
-            own = {number: now for number, now in due.items() if journal.items[number].there == there}
-            written |= yield from _restore_together(ledger, journal, side, own)
+            side_due = {number: now for number, now in due.items() if journal.items[number].there == there}
+            written |= yield from _restore_together(writer, journal, side, side_due)
     yield from base.write_many(
         {one.name: one.known for one in journal.items if isinstance(written.get(one.name), SideState)}
     )
@@ -53,7 +53,7 @@ def restore_entries(
         if number in due:
             ended = written.get(item.name)
             if ended is None:
-                former = yield from ledger.read_saved(journal, str(number))
+                former = yield from writer.read_saved(journal, str(number))
                 try:
                     ended = yield from sides[item.there].change(item.name, former, now)
                 except PER_ENTRY_ERRORS as error:
@@ -69,7 +69,7 @@ def restore_entries(
 
 
 def _restore_together(
-    ledger: JournalWriter[AppliedChange],
+    writer: JournalWriter[AppliedChange],
     journal: Journal[AppliedChange],
     side: SyncSide,
     states: Mapping[int, SideState],
@@ -79,7 +79,7 @@ def _restore_together(
     deletions: dict[str, tuple[Secret | None, SideState]] = {}
     try:
         for number, now in states.items():
-            former = yield from ledger.read_saved(journal, str(number))
+            former = yield from writer.read_saved(journal, str(number))
             (deletions if former is None else writes)[journal.items[number].name] = former, now
         return (yield from side.change_many(writes)) | (yield from side.change_many(deletions))
     finally:

@@ -65,14 +65,14 @@ class ActionContext(NamedTuple):
         if origin is not None and origin.store is None:
             is_read = command == "get" and origin.is_used
             return self.format_command(command, self.overview.get_name(ref), *options) if is_read else None
-        words, given = [command], self.given if origin is None else [f"--store {origin.store}"]
+        words, store_options = [command], self.given if origin is None else [f"--store {origin.store}"]
         name = shlex.quote(self.overview.get_argument(ref))
         if self.has_named_service or ref.service not in self.overview.services[:1]:
             words.append(f"--service {shlex.quote(ref.service)}")
             name = shlex.quote(ref.name)
         else:  # a service names the profile itself
             words += [each for each in self.given if "--profile=" in each]
-        words += [*(each for each in given if "--profile=" not in each), *options]
+        words += [*(each for each in store_options if "--profile=" not in each), *options]
         if ref.name.startswith("-"):
             return " ".join([*words, "--", name])
         return " ".join([command, name, *words[1:]])
@@ -90,18 +90,18 @@ def list_forwarded_options(options: CommonOptions) -> list[str]:
 def suggest_fix(selection: ActionContext) -> str | None:
     """Return the command that fixes, or is suggested for, the reason why the entry needs attention."""
     reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
-    for needy in reasons:
-        if (named := split_fix(needy)[1]) is not None:
-            return named if " --store " in named else selection.format_command(named)
+    for item in reasons:
+        if (command := split_fix(item)[1]) is not None:
+            return command if " --store " in command else selection.format_command(command)
     if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
     return selection.format_entry_command("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")
 
 
-def split_fix(needy: AttentionItem) -> tuple[str, str | None]:
+def split_fix(item: AttentionItem) -> tuple[str, str | None]:
     """The reason, and the command that it suggests; none for a difference, where the user has to choose a side."""
-    found = None if needy.why is AttentionReason.DIFFERS else _FIX.fullmatch(needy.detail)
-    return (needy.detail, None) if found is None else (found[1], found[2])
+    found = None if item.why is AttentionReason.DIFFERS else _FIX.fullmatch(item.detail)
+    return (item.detail, None) if found is None else (found[1], found[2])
 
 
 def find_suggested_command(text: str) -> str | None:
@@ -116,9 +116,9 @@ def is_interactive(words: str) -> bool:
 
 
 def _suggest_rule_command(selection: ActionContext) -> str | None:
-    for needy in selection.overview.needing_attention:
-        if needy.ref == selection.ref and needy.why is AttentionReason.REFUSED:
-            return split_fix(needy)[1]
+    for item in selection.overview.needing_attention:
+        if item.ref == selection.ref and item.why is AttentionReason.REFUSED:
+            return split_fix(item)[1]
     variable = selection.overview.variables.get(selection.ref or Ref("", ""))
     return None if variable is None else f"rule add {variable}"
 

@@ -146,8 +146,8 @@ class OverviewApp(CommandRunnerApp, App[None]):
     async def _gather(self) -> None:
         loop = asyncio.get_running_loop()
         while self._wants_anew is not None:
-            anew, self._wants_anew = self._wants_anew, None
-            work = partial(self.source.gather, lambda overview: self.post_message(self.Arrived(overview)), anew=anew)
+            reload, self._wants_anew = self._wants_anew, None
+            work = partial(self.source.gather, lambda overview: self.post_message(self.Arrived(overview)), anew=reload)
             try:
                 await loop.run_in_executor(self.source.thread, work)
             except FactoryWagerError as error:

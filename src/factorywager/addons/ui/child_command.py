@@ -36,18 +36,18 @@ class ChildCommand:
 
     Args:
         words: the command line, without the program's name.
-        say: called with each line of standard error, and whether the next one replaces it.
+        on_line: called with each line of standard error, and whether the next one replaces it.
 
     Attributes:
         out: its standard output so far.
     """
 
     def __init__(
-        self, words: str, say: Callable[[str, bool], None], environment: Mapping[str, str] = os.environ
+        self, words: str, on_line: Callable[[str, bool], None], environment: Mapping[str, str] = os.environ
     ) -> None:
         self.out = bytearray()
         self._words = words
-        self._on_line = say
+        self._on_line = on_line
         self._environment = {**environment, INTERACTIVE.variable: "0", "NO_COLOR": "1", "TERM": "xterm"}
         self._process: StartedProcess | None = None
 
@@ -60,18 +60,20 @@ class ChildCommand:
         Raises:
             PlatformError: it cannot be started.
         """
-        heard, terminal = _open_pty()
-        given, giving = os.pipe()
-        reading, out = os.pipe()
+        stderr_reader, terminal = _open_pty()
+        stdin_reader, stdin_writer = os.pipe()
+        stdout_reader, stdout_writer = os.pipe()
         try:
-            self._process = start(Command(build_fw_argv(self._words), self._environment), given, out, terminal)
+            self._process = start(
+                Command(build_fw_argv(self._words), self._environment), stdin_reader, stdout_writer, terminal
+            )
         finally:
-            for descriptor in (terminal, given, out):
+            for descriptor in (terminal, stdin_reader, stdout_writer):
                 os.close(descriptor)
         ends = asyncio.gather(
-            asyncio.to_thread(_write_stdin, giving, value),
-            self._read_stdout(reading),
-            self._read_stderr(heard),
+            asyncio.to_thread(_write_stdin, stdin_writer, value),
+            self._read_stdout(stdout_reader),
+            self._read_stderr(stderr_reader),
             return_exceptions=True,
         )
         status = await asyncio.to_thread(self._process.wait)

@@ -161,12 +161,12 @@ class CommandRunnerApp(App[None]):
     async def _run(self, words: str, value: bytes) -> None:
         panel = self.query_one(CommandPanel)
 
-        def say(text: str, passing: bool) -> None:
+        def show_line(text: str, transient: bool) -> None:
             tone = Tone.URGENT if text.startswith("error: ") else Tone.QUIET
-            panel.add_line(text, tone, passing=passing)
+            panel.add_line(text, tone, passing=transient)
 
         running = self._command_running = ChildCommand(
-            words, say, {**os.environ, "COLUMNS": str(max(40, self.size.width - 4))}
+            words, show_line, {**os.environ, "COLUMNS": str(max(40, self.size.width - 4))}
         )
         try:
             status = await running.run(value)

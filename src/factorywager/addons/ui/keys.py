@@ -76,11 +76,11 @@ class KeyBar(Widget):
                 return
 
     def _list_visible_keys(self) -> list[tuple[str, str, str]]:
-        room = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _PINNED_KEYS)
+        available = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _PINNED_KEYS)
         found = []
         for each in ACTIONS:
-            room -= len(each.key) + len(each.label) + 3
-            if room < 0:
+            available -= len(each.key) + len(each.label) + 3
+            if available < 0:
                 break
             found.append((each.key, each.label, f"act('{each.key}')"))
         return [*found, *_PINNED_KEYS]

@@ -91,10 +91,10 @@ class RowList(ScrollView):
         is_chosen = bool(self._at) and self.rows[at].key == self.selected
         segments = []
         for text, tone in self.rows[at].fit(width):
-            look = TONE_STYLES[tone]
+            style = TONE_STYLES[tone]
             if is_chosen:
-                look = _SELECTED_STYLE if self.has_focus else look + Style(bold=True, dim=False)
-            segments.append(Segment(text, self.rich_style + look))
+                style = _SELECTED_STYLE if self.has_focus else style + Style(bold=True, dim=False)
+            segments.append(Segment(text, self.rich_style + style))
         return Strip(segments).adjust_cell_length(width, self.rich_style)
 
     def action_move(self, step: int) -> None:

@@ -37,10 +37,10 @@ def render_summary(overview: Overview, width: int = 78) -> list[StyledText]:
 def render_details(overview: Overview, ref: Ref, found: EntryDetails | None, width: int) -> Iterator[list[StyledText]]:
     """One entry: why it needs attention, its dates, its readers, its history, and what a rotation touches."""
     yield from _wrap_field("", overview.get_name(ref), width, Tone.HEAD)
-    for needy in overview.needing_attention:
-        if needy.ref == ref:
-            mark, tone = MARKS[needy.why]
-            reason, command = split_fix(needy)
+    for item in overview.needing_attention:
+        if item.ref == ref:
+            mark, tone = MARKS[item.why]
+            reason, command = split_fix(item)
             for number, line in enumerate(wrap_text(reason, width - 2)):
                 yield [(f"{'' if number else mark:<2}", tone), (line, tone)]
             if command is not None:
@@ -103,5 +103,5 @@ def _render_usage(overview: Overview, ref: Ref, width: int) -> Iterator[list[Sty
 def render_sparkline(usage: EntryUsage, bars: int) -> str:
     """The reads over time, the earliest first."""
     counts = usage.counts(bars)
-    most = max(counts) or 1
-    return "".join(_BARS[-(-count * (len(_BARS) - 1) // most)] if count else "·" for count in counts)
+    peak = max(counts) or 1
+    return "".join(_BARS[-(-count * (len(_BARS) - 1) // peak)] if count else "·" for count in counts)

@@ -69,10 +69,10 @@ class ListRow(NamedTuple):
         left = width
         pieces = self.pieces() if callable(self.pieces) else self.pieces
         for at, (text, tone, wanted) in enumerate(pieces):
-            room = left if at == len(pieces) - 1 else min(wanted, left)
-            if room > 0:
-                yield fit_to_width(text, room), tone
-            left -= room
+            available = left if at == len(pieces) - 1 else min(wanted, left)
+            if available > 0:
+                yield fit_to_width(text, available), tone
+            left -= available
 
 
 def fit_to_width(text: str, width: int) -> str:
@@ -108,16 +108,16 @@ def _wrap_row(key: Ref | str | None, mark: StyledText, text: StyledText, width: 
 def build_service_rows(overview: Overview, width: int) -> list[ListRow]:
     """The services, those of this directory first, each with its number of secrets and a mark for problems."""
     entries = Counter(info.service for info in overview.entries)
-    needy = {each.ref.service for each in overview.needing_attention}
-    own = [service for service in overview.services if service in entries]
-    room = max(4, width - 8)
+    flagged = {each.ref.service for each in overview.needing_attention}
+    listed = [service for service in overview.services if service in entries]
+    available = max(4, width - 8)
     rows = []
-    for service in [ALL_SERVICES, *own, *sorted(entries.keys() - set(own))]:
+    for service in [ALL_SERVICES, *listed, *sorted(entries.keys() - set(listed))]:
         is_all = service == ALL_SERVICES
-        mark = "●" if service in needy or (is_all and needy) else ""
+        mark = "●" if service in flagged or (is_all and flagged) else ""
         count = f"{entries.total() if is_all else entries[service]:>6,}"
-        first, *more = wrap_text("All services" if is_all else _get_service_label(overview, service), room)
-        rows.append(ListRow(service, ((mark, Tone.SOON, 2), (first, Tone.PLAIN, room), (count, Tone.QUIET, 0))))
+        first, *more = wrap_text("All services" if is_all else _get_service_label(overview, service), available)
+        rows.append(ListRow(service, ((mark, Tone.SOON, 2), (first, Tone.PLAIN, available), (count, Tone.QUIET, 0))))
         rows += [ListRow(service, (("", Tone.PLAIN, 2), (line, Tone.PLAIN, 0)), True) for line in more]
     return rows
 
@@ -141,8 +141,8 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
             first[each.ref] = each
     infos = [info for info in overview.entries if is_wanted(Ref(info.service, info.name))]
     names = [*map(overview.get_label, first), *(overview.get_name(Ref(each.service, each.name)) for each in infos)]
-    most = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
-    column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(escape_text(name))) <= most)])
+    max_width = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
+    column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(escape_text(name))) <= max_width)])
     sections = []
     if first:
         rows = [row for each in first.values() for row in _attention_rows(overview, each, column, width)]
@@ -169,11 +169,11 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
 
 
 def _by_service(
-    overview: Overview, infos: Iterable[Info], besides: Mapping[Ref, object]
+    overview: Overview, infos: Iterable[Info], excluded: Mapping[Ref, object]
 ) -> Iterator[tuple[str, list[Info]]]:
     found: dict[str, list[Info]] = {service: [] for service in overview.services}
     for info in infos:
-        if Ref(info.service, info.name) not in besides:
+        if Ref(info.service, info.name) not in excluded:
             found.setdefault(info.service, []).append(info)
     return ((service, each) for service, each in found.items() if each)
 
@@ -211,11 +211,11 @@ def _name_rows(
     return rows + [ListRow(ref, partial(join, _NO_MARK, "", cells), True) for cells in lines]
 
 
-def _attention_rows(overview: Overview, needy: AttentionItem, column: int, width: int) -> list[ListRow]:
-    mark = MARKS[needy.why]
-    reason = needy.detail.partition("; ")[0] if needy.why is AttentionReason.DIFFERS else split_fix(needy)[0]
+def _attention_rows(overview: Overview, item: AttentionItem, column: int, width: int) -> list[ListRow]:
+    mark = MARKS[item.why]
+    reason = item.detail.partition("; ")[0] if item.why is AttentionReason.DIFFERS else split_fix(item)[0]
     lines = [partial(tuple, [(line, mark[1], 0)]) for line in wrap_text(reason, width - 2 - column)]
-    return _name_rows(needy.ref, mark, overview.get_label(needy.ref), lines, column, width)
+    return _name_rows(item.ref, mark, overview.get_label(item.ref), lines, column, width)
 
 
 def _cells(overview: Overview, info: Info, width: int) -> Cells:

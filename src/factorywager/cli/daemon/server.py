@@ -78,9 +78,9 @@ def _is_same_file(path: str, known: os.stat_result) -> bool:
 
 def _drop_environment() -> None:
     """Re-execute with a minimal environment, because the first client's variables may contain secrets."""
-    given = read_environ("/proc/self")
-    kept = [each for each in given if each.startswith(READ_AT_START)]
-    if kept != given:
+    variables = read_environ("/proc/self")
+    kept = [each for each in variables if each.startswith(READ_AT_START)]
+    if kept != variables:
         argv = [sys.executable, *sys.orig_argv[1:]]
         os.execve(sys.executable, argv, dict(each.split(b"=", 1) for each in kept))  # noqa: S606 - ourselves
 
@@ -90,30 +90,30 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
     signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends a worker, whatever the first caller ignored
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel collects the workers
     server_context, proof, installed = read_context("/proc/self"), _create_proof(), _read_install_times()
-    reports, reporting = os.pipe()
+    reports, report_writer = os.pipe()
     os.set_blocking(reports, False)
-    os.set_blocking(reporting, False)
+    os.set_blocking(report_writer, False)
     AESGCM(bytes(16)).encrypt(bytes(12), b"", None)  # OpenSSL takes 4 ms to get ready at its first use
     KeyringConnection.handover = PathHandover()
     listening.listen(128)
     until, rejections_left = time.monotonic() + idle, 1
     while rejections_left > 0:
-        taken, taking = os.pipe()
+        accepted_reader, accepted_writer = os.pipe()
         if os.fork() == 0:
             try:
                 end_with_parent()
                 _prefault_memory(lambda: bool(select.select([listening], [], [], 0)[0]))
                 if _wait_for_caller(listening, until, is_reachable) and _read_install_times() == installed:
                     connection = listening.accept()[0]
-                    os.write(taking, b"\n")
-                    handle_client(connection, server_context, proof, reporting)
+                    os.write(accepted_writer, b"\n")
+                    handle_client(connection, server_context, proof, report_writer)
             finally:
                 os._exit(0)
-        os.close(taking)
-        if not os.read(taken, 1):
+        os.close(accepted_writer)
+        if not os.read(accepted_reader, 1):
             return  # the worker has ended: nobody asked
-        select.select([listening.fileno(), taken], [], [])  # the answer, or somebody else, comes first
-        os.close(taken)
+        select.select([listening.fileno(), accepted_reader], [], [])  # the answer, or somebody else, comes first
+        os.close(accepted_reader)
         for outcome, *modules in _read_reports(reports):
             if outcome == REJECTED:
                 rejections_left -= 1
@@ -175,4 +175,4 @@ def _preload(modules: list[str]) -> None:
 
 def _read_install_times() -> list[int]:
     """The times when something was installed or removed."""
-    return [os.stat(place).st_mtime_ns for place in sys.path if os.path.isdir(place)]
+    return [os.stat(directory).st_mtime_ns for directory in sys.path if os.path.isdir(directory)]

@@ -125,8 +125,8 @@ class _ClientStderr:
 
     encoding = sys.stderr.encoding
 
-    def __init__(self, answer: _ClientOutput) -> None:
-        self._answer = answer
+    def __init__(self, client_output: _ClientOutput) -> None:
+        self._answer = client_output
 
     def write(self, text: str) -> None:
         self._answer.send(STDERR, text.encode(self.encoding, "backslashreplace"))
@@ -180,7 +180,7 @@ class _ReadOnlySession(CommandSession):
         if inherits_files:
             exit_worker()
         found = next(
-            (place for place in list_candidate_paths(program) if os.path.isfile(place) and os.access(place, os.X_OK)),
+            (path for path in list_candidate_paths(program) if os.path.isfile(path) and os.access(path, os.X_OK)),
             None,
         )
         if found is None:

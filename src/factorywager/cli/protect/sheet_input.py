@@ -19,7 +19,7 @@ _MAX_EMPTY_ANSWERS: Final = 3  # answers in a row; two empty lines separate prin
 _SINGLE_SHEET_LABEL: Final = "the recovery sheet"
 
 
-def read_sheet_file(session: Session, text: str, where: str) -> list[PrivateKey]:
+def read_sheet_file(session: Session, text: str, label: str) -> list[PrivateKey]:
     """Return the key of each complete set of sheets in a file, and the keys that are printed on them.
 
     Raises:
@@ -37,12 +37,12 @@ def read_sheet_file(session: Session, text: str, where: str) -> list[PrivateKey]
     if draft is not None:
         problem = draft.problem.format(f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
         if not keys:
-            raise ArgumentValueError(problem, hint=f"compare {where} with the printed sheet")
+            raise ArgumentValueError(problem, hint=f"compare {label} with the printed sheet")
         if draft.entered is None:
-            session.output.warning(f"{where}: {problem}")
+            session.output.warning(f"{label}: {problem}")
     if not (keys or sheets):
         raise ArgumentValueError(
-            f"{where}: no private key or recovery sheet found",
+            f"{label}: no private key or recovery sheet found",
             hint=f"pass a file with an age or SSH private key, or with the sheet's {SHEET_LENGTH} words",
         )
     return keys or [recover_key(sheets)]

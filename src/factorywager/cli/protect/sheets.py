@@ -57,9 +57,9 @@ class Sheet(NamedTuple):
     @property
     def words(self) -> list[str]:
         """Twenty words."""
-        said = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.needed - 1
-        said = said << _VALUE_BITS | int.from_bytes(self.value)
-        data = [said >> _BITS * at & 1023 for at in reversed(range(SHEET_LENGTH - _CHECKSUM_WORDS))]
+        packed = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.needed - 1
+        packed = packed << _VALUE_BITS | int.from_bytes(self.value)
+        data = [packed >> _BITS * at & 1023 for at in reversed(range(SHEET_LENGTH - _CHECKSUM_WORDS))]
         check = _polymod([*_CUSTOMIZATION, *data, *[0] * _CHECKSUM_WORDS]) ^ 1
         return [
             WORDS[each] for each in (*data, *(check >> _BITS * at & 1023 for at in reversed(range(_CHECKSUM_WORDS))))
@@ -75,8 +75,8 @@ def split_secret(secret: bytes, needed: int = 1, count: int = 1) -> list[Sheet]:
     value = _apply_cipher(secret, range(_ROUNDS), 0)
     shares = {at: os.urandom(SECRET_BYTES) for at in range(needed - 2)}
     if needed > 1:
-        filling = os.urandom(SECRET_BYTES - _DIGEST_BYTES)
-        known = {**shares, _DIGEST: _digest(filling, value) + filling, _SECRET: value}
+        random_part = os.urandom(SECRET_BYTES - _DIGEST_BYTES)
+        known = {**shares, _DIGEST: _digest(random_part, value) + random_part, _SECRET: value}
         shares |= {at: _interpolate(at, known) for at in range(len(shares), count)}
     identifier = int.from_bytes(os.urandom(2)) >> 1
     return [Sheet(identifier, 0, at, needed, share) for at, share in (shares or {0: value}).items()]
@@ -94,9 +94,9 @@ def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
     value = first.value
     if first.needed > 1:
         shares = {each.number: each.value for each in (first, *others)}
-        if (left := first.needed - len(shares)) > 0:
+        if (missing := first.needed - len(shares)) > 0:
             raise AuthenticationError(
-                f"{left} more recovery {'sheet is' if left == 1 else 'sheets are'} needed",
+                f"{missing} more recovery {'sheet is' if missing == 1 else 'sheets are'} needed",
                 hint=f"provide any {first.needed} different sheets from the set",
             )
         value, digest = _interpolate(_SECRET, shares), _interpolate(_DIGEST, shares)
@@ -134,10 +134,10 @@ def decode_sheet(data: Sequence[int]) -> Sheet:
     Raises:
         ArgumentValueError: they are a share of another program.
     """
-    said = 0
+    packed = 0
     for each in data[:-_CHECKSUM_WORDS]:
-        said = said << _BITS | each
-    head, value = said >> _VALUE_BITS, said & (1 << _VALUE_BITS) - 1
+        packed = packed << _BITS | each
+    head, value = packed >> _VALUE_BITS, packed & (1 << _VALUE_BITS) - 1
     if head >> 8 & 0xFFF or value >> 8 * SECRET_BYTES:
         raise ArgumentValueError("not a FactoryWager recovery sheet")
     return Sheet(head >> 25, head >> 20 & 15, head >> 4 & 15, (head & 15) + 1, value.to_bytes(SECRET_BYTES))
@@ -181,8 +181,8 @@ def _apply_cipher(value: bytes, rounds: Iterable[int], exponent: int) -> bytes:
     return right + left
 
 
-def _digest(filling: bytes, value: bytes) -> bytes:
-    return hmac.digest(filling, value, "sha256")[:_DIGEST_BYTES]
+def _digest(random_part: bytes, value: bytes) -> bytes:
+    return hmac.digest(random_part, value, "sha256")[:_DIGEST_BYTES]
 
 
 # --- Shamir's scheme: each byte lies on a polynomial over GF(256) -------------------------------

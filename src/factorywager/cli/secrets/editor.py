@@ -124,9 +124,9 @@ class Editor:
 
         program = which(self.program, path=self._environment.get("PATH")) or self.program
         names = [os.path.normcase(os.path.basename(each)) for each in (program, os.path.realpath(program))]
-        known = (make for name in names for begin, make in _OPTIONS.items() if name.startswith(begin))
-        make = next(known, None)
-        return () if make is None else make(folder)
+        known = (make_options for name in names for prefix, make_options in _OPTIONS.items() if name.startswith(prefix))
+        make_options = next(known, None)
+        return () if make_options is None else make_options(folder)
 
 
 def _split_on_windows(line: str) -> list[str]:

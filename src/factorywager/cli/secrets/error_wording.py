@@ -85,17 +85,17 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
         return
     if ref.service not in session.services or error.store != session.store:
         return
-    own = None if stored is None else [each for each in stored if each.service in session.services]
+    own_refs = None if stored is None else [each for each in stored if each.service in session.services]
     if error.hint == format_list_hint(session.store, ref):  # and not a command's own hint
-        error.hint = _advise_listing(session, own)
+        error.hint = _advise_listing(session, own_refs)
     is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
-    if (inherited := _find_inherited(session, ref, own or ())) is not None:
+    if (inherited := _find_inherited(session, ref, own_refs or ())) is not None:
         error.hint = (
             f"its value is inherited from another profile; to use that one, specify {format_reference(inherited, None)}"
         )
     elif (advice := _advise_source(session, ref)) is not None:
         error.hint = advice
-    elif not is_elsewhere and (variable := _suggest_variable(session, ref, own or ())) is not None:
+    elif not is_elsewhere and (variable := _suggest_variable(session, ref, own_refs or ())) is not None:
         error.hint = f"did you mean {variable}?"
     else:
         improve_not_found_hint(session, error)
@@ -116,11 +116,11 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
     return f"its value is in the {store} store; add `--store {store}`"
 
 
-def _find_inherited(session: Session, ref: Ref, own: Sequence[Ref]) -> Ref | None:
+def _find_inherited(session: Session, ref: Ref, own_refs: Sequence[Ref]) -> Ref | None:
     """The secret that the selected profile inherits in place of a missing one."""
     candidates = (Ref(service, ref.name) for service in session.services if service != ref.service)
     return next(
-        (each for each in candidates if each in own and select_service(session, each.service) == ref.service), None
+        (each for each in candidates if each in own_refs and select_service(session, each.service) == ref.service), None
     )
 
 
@@ -128,27 +128,27 @@ def _may_be_backup(name: str) -> bool:
     return name.endswith(".age") or os.path.isfile(name)
 
 
-def _advise_listing(session: Session, own: Sequence[Ref] | None) -> str:
+def _advise_listing(session: Session, own_refs: Sequence[Ref] | None) -> str:
     service = session.options.service
     options = session.profile_option if service is None else f" --service {quote_argument(service)}"
     options += session.store_option
-    if own is None:
+    if own_refs is None:
         return f"run `fw list{options}` to see the stored secrets"
-    count = len({each.name for each in own})
+    count = len({each.name for each in own_refs})
     if not count:
         return f"it has no secrets yet; run `fw set NAME{options}` to store one"
     return f"run `fw list{options}` to see its {format_count(count, 'secret')}"
 
 
-def _suggest_variable(session: Session, ref: Ref, own: Sequence[Ref]) -> str | None:
+def _suggest_variable(session: Session, ref: Ref, own_refs: Sequence[Ref]) -> str | None:
     """The project's variable that the name is a misspelling of."""
     manifest = find_manifest(session)
     if manifest is None or any(ref.name in (each.variable, each.entry) for each in manifest.declarations.values()):
         return None
-    names = [*manifest.declarations, *(each.name for each in own)]
+    names = [*manifest.declarations, *(each.name for each in own_refs)]
     by_entry_name = {entry_name(name): name for name in reversed(names)}
-    near = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
-    return None if near is None else by_entry_name[near]
+    closest = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
+    return None if closest is None else by_entry_name[closest]
 
 
 def _replace_message(error: FactoryWagerError, message: str) -> None:

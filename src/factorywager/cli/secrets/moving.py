@@ -71,8 +71,8 @@ def read_source_entry(location: EntryLocation) -> Flow[SourceEntry]:
     if protected := is_protected(value):
         value = yield from location.operations.require(location.ref)
     info = yield from find_entry_info(location)
-    former = yield from read_previous_versions(location if protected else stored)
-    return SourceEntry(value, former, info and info.modified, (info and info.expires) or value.expires, protected)
+    previous = yield from read_previous_versions(location if protected else stored)
+    return SourceEntry(value, previous, info and info.modified, (info and info.expires) or value.expires, protected)
 
 
 def find_entry_info(location: EntryLocation) -> Flow[Info | None]:
@@ -106,8 +106,8 @@ def fit_to_store(source_entry: SourceEntry, operations: Operations) -> Flow[tupl
     store, lost = (yield from operations.serving(operations.terms())), []
     readable = [each for each in source_entry.former if not is_protected(each.value)]
     kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
-    if gone := len(source_entry.former) - len(kept):
-        lost.append(format_count(gone, "previous version"))
+    if dropped := len(source_entry.former) - len(kept):
+        lost.append(format_count(dropped, "previous version"))
         source_entry = source_entry._replace(former=kept)
     if source_entry.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
         lost.append("the expiry date")
@@ -125,25 +125,29 @@ def write_entry_copy(source_entry: SourceEntry, location: EntryLocation) -> Flow
     # only a protected original has unlocked the key
     operations = location.operations.protecting() if source_entry.is_protected else location.operations.stored()
     location = EntryLocation(operations, ref)
-    present, info = (yield from operations.get(ref)), (yield from find_entry_info(location))
-    encrypts = source_entry.is_protected or (present is not None and is_protected(present))
-    if present is None or present != source_entry.value or (info is not None and info.expires != source_entry.expires):
+    existing, info = (yield from operations.get(ref)), (yield from find_entry_info(location))
+    encrypts = source_entry.is_protected or (existing is not None and is_protected(existing))
+    if (
+        existing is None
+        or existing != source_entry.value
+        or (info is not None and info.expires != source_entry.expires)
+    ):
         yield from overwrite(operations, ref, source_entry.value, Options(expires=source_entry.expires))
-    if present is not None:
-        present.wipe()
+    if existing is not None:
+        existing.wipe()
     store = yield from operations.serving(operations.terms())
     if not _takes_history(store) or (source_entry.former and (yield from _has_versions(location, source_entry.former))):
         return
-    former = [*source_entry.former]
-    for at, each in enumerate(former if encrypts else ()):
-        former[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
+    previous = [*source_entry.former]
+    for at, each in enumerate(previous if encrypts else ()):
+        previous[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
 
     def inherit(store: Store, terms: Terms) -> Flow[None]:
         assert isinstance(store, TakesHistory)
-        return store.inherit(ref, former, source_entry.since, terms)
+        return store.inherit(ref, previous, source_entry.since, terms)
 
     yield from operations.administer(Verb.SET, inherit, *ref)
-    if former and not (yield from _has_versions(EntryLocation(operations.stored(), ref), former)):
+    if previous and not (yield from _has_versions(EntryLocation(operations.stored(), ref), previous)):
         raise operations.error(PlatformError, "the store did not save the previous versions; nothing was deleted", ref)
 
 
@@ -174,30 +178,30 @@ def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: Entr
         ConflictError: it has another value by now; both entries are there.
     """
     operations, ref = location
-    now = yield from operations.require(ref)
-    if now != source_entry.value:
+    current_value = yield from operations.require(ref)
+    if current_value != source_entry.value:
         raise operations.error(
             ConflictError, f"the value changed during the move, so both this secret and {copy} were kept", ref
         )
-    now.wipe()
+    current_value.wipe()
     yield from operations.delete(ref)
     yield from leaks.move(operations, ref, copy.operations, copy.ref)
-    left = yield from copy.operations.stored().get(copy.ref)
-    if left is None:  # a store that takes the two names for one
+    copied = yield from copy.operations.stored().get(copy.ref)
+    if copied is None:  # a store that takes the two names for one
         operations = copy.operations.protecting() if source_entry.is_protected else copy.operations
         yield from overwrite(operations, copy.ref, source_entry.value, Options(expires=source_entry.expires))
     else:
-        left.wipe()
+        copied.wipe()
 
 
 def _takes_history(store: Store) -> bool:
     return is_native(store.name) or isinstance(store, TakesHistory)
 
 
-def _has_versions(location: EntryLocation, former: Sequence[Former]) -> Flow[bool]:
+def _has_versions(location: EntryLocation, previous: Sequence[Former]) -> Flow[bool]:
     """Whether these are the latest previous versions of an entry."""
     found = yield from read_previous_versions(location)
-    same = [each.value for each in found[-len(former) :]] == [each.value for each in former]
+    same = [each.value for each in found[-len(previous) :]] == [each.value for each in previous]
     for each in found:
         each.value.wipe()
     return same

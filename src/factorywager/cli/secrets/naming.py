@@ -87,12 +87,14 @@ def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | No
         session.output.warning(
             f"using {found}; to use the shared secret {other} instead, add `--service {other.service}`"
         )
-    asked = session.ref(name)
-    if found is not None and entry_name(found.name) != entry_name(asked.name):
+    requested = session.ref(name)
+    if found is not None and entry_name(found.name) != entry_name(requested.name):
         from ...project.legacy_names import get_alternate_ref
 
-        if found == get_alternate_ref(Ref(found.service, entry_name(asked.name))):
-            session.output.warning(f"{asked} not found; using {found}, which is the same variable under another name")
+        if found == get_alternate_ref(Ref(found.service, entry_name(requested.name))):
+            session.output.warning(
+                f"{requested} not found; using {found}, which is the same variable under another name"
+            )
     return found
 
 
@@ -200,9 +202,9 @@ def is_fixed_name(session: Session, name: str) -> bool:
 def _find_declaration(manifest: Manifest, name: str) -> Declaration | None:
     if name in manifest.declarations:
         return manifest.declarations[name]
-    every = manifest.declarations.values()
-    by_entry = (each for each in every if each.foreign_entry is None and each.entry == name)
-    by_spelling = (each for each in every if entry_name(each.variable) == entry_name(name))
+    declarations = manifest.declarations.values()
+    by_entry = (each for each in declarations if each.foreign_entry is None and each.entry == name)
+    by_spelling = (each for each in declarations if entry_name(each.variable) == entry_name(name))
     return next(by_entry, None) or next(by_spelling, None)
 
 
@@ -292,11 +294,11 @@ def list_members(session: Session, variable: str) -> list[Project]:
     """The apps below this folder of a monorepo that have their own value of a variable."""
     if (manifest := find_manifest(session)) is None or not manifest.members:
         return []
-    below = os.path.join(current.project(session).directory, "")
+    prefix = os.path.join(current.project(session).directory, "")
     return [
         project
         for service, project in session.get_cached(_map_services).items()
-        if project.directory.startswith(below) and variable in project.manifest.declarations
+        if project.directory.startswith(prefix) and variable in project.manifest.declarations
         if service == project.manifest.service == project.manifest.services_of(variable)[-1] != manifest.service
     ]
 
@@ -319,14 +321,14 @@ def _map_services(session: Session, folder: str | None = None) -> dict[str, Proj
     from ...project.project import load_project
 
     selected = tuple(session.settings.profiles)
-    waiting: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected), (folder, ())]
-    for directory, profiles in waiting:
+    pending: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected), (folder, ())]
+    for directory, profiles in pending:
         with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
             project = load_project(directory, profiles, os.environ, __version__)
             found = dict.fromkeys(project.manifest.services, project) | found
             profiled = ((directory, (profile,)) for profile in project.profiles if profile != "default")
             members = ((member, each) for member in project.manifest.members for each in (selected, ()))
-            waiting += [each for each in dict.fromkeys((*profiled, *members)) if each not in waiting]
+            pending += [each for each in dict.fromkeys((*profiled, *members)) if each not in pending]
     return found
 
 
@@ -359,11 +361,11 @@ def find_variable(session: Session, ref: Ref) -> str | None:
     if not is_project_service(session, ref.service):
         return None
     variables = [each.variable for each in list_declarations(session, ref)]
-    for given in (getattr(session.options, field, None) for field in ("name", "target")):
-        if isinstance(given, str) and (
-            given in variables or (not variables and is_typed_as_variable(given) and ref.name in _list_spellings(given))
+    for typed in (getattr(session.options, field, None) for field in ("name", "target")):
+        if isinstance(typed, str) and (
+            typed in variables or (not variables and is_typed_as_variable(typed) and ref.name in _list_spellings(typed))
         ):
-            return given
+            return typed
     return next(iter(variables), None)
 
 

@@ -26,22 +26,26 @@ def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
     """Give the error a better hint, if there is one, without a prompt."""
     if error.service is None or error.service not in session.services:
         return
-    own = find_legacy_service(session)
+    legacy_service = find_legacy_service(session)
     if error.name is None or session.store not in LOCAL_STORES:
-        error.hint = error.hint if own is None else format_service_hint(own)
-    elif own is not None and (near := _find_similar_name(session, own, error.name)) is not None:
-        error.hint = format_service_hint(own) + (f" and use the name {near}" if near != error.name else "")
-    elif (near := _find_similar_name(session, error.service, error.name)) == error.name:
-        return  # a previous version is missing, or a part of the value
-    elif near == entry_name(error.name) or (near and _find_elsewhere(session, error.name) is None):
-        error.hint = f"did you mean {near}? {error.hint or ''}".rstrip()
-    elif (same := _find_elsewhere(session, error.name)) is not None:
-        error.hint = f"did you mean {format_ref_arguments(same)}?"
+        error.hint = error.hint if legacy_service is None else format_service_hint(legacy_service)
     elif (
-        theirs := next((each for each in list_foreign_entries(session) if each.name == error.name), None)
+        legacy_service is not None and (similar := _find_similar_name(session, legacy_service, error.name)) is not None
+    ):
+        error.hint = format_service_hint(legacy_service) + (
+            f" and use the name {similar}" if similar != error.name else ""
+        )
+    elif (similar := _find_similar_name(session, error.service, error.name)) == error.name:
+        return  # a previous version is missing, or a part of the value
+    elif similar == entry_name(error.name) or (similar and _find_elsewhere(session, error.name) is None):
+        error.hint = f"did you mean {similar}? {error.hint or ''}".rstrip()
+    elif (elsewhere := _find_elsewhere(session, error.name)) is not None:
+        error.hint = f"did you mean {format_ref_arguments(elsewhere)}?"
+    elif (
+        foreign := next((each for each in list_foreign_entries(session) if each.name == error.name), None)
     ) is not None:
-        entry = format_ref_arguments(Ref(theirs.service, theirs.name))
-        error.hint = f"{theirs.writer} has an entry with this name; run `fw adopt {entry}` to copy it"
+        entry = format_ref_arguments(Ref(foreign.service, foreign.name))
+        error.hint = f"{foreign.writer} has an entry with this name; run `fw adopt {entry}` to copy it"
 
 
 def find_legacy_service(session: Session) -> str | None:
@@ -73,9 +77,9 @@ def _list_all(session: Session) -> Sequence[Ref] | None:
     return None
 
 
-def format_service_hint(own: str) -> str:
+def format_service_hint(legacy_service: str) -> str:
     """Return the hint that the project's secrets are in the given service."""
-    return f"this project's secrets are in another service; add `--service {own}`"
+    return f"this project's secrets are in another service; add `--service {legacy_service}`"
 
 
 def _find_migrated_service(session: Session) -> str | None:

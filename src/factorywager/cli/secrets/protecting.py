@@ -131,9 +131,9 @@ def _encrypt_value(operations: Operations, ref: Ref) -> Flow[datetime | None]:
 def _keep_value(store: Store, terms: Terms, plan: ProtectionPlan) -> Flow[None]:
     """Put the value into a keyring's history even if that is turned off, so that a second run can search for it."""
     if not isinstance(store, TransfersFullEntries):
-        archived = cast("HistoryStore", store)
-        if not any(value == plan.value for _, _, value in (yield from archived.former(*_split(plan.ref), terms))):
-            yield from archived.inherit(plan.ref, [Former(plan.value, None)], None, terms)
+        history_store = cast("HistoryStore", store)
+        if not any(value == plan.value for _, _, value in (yield from history_store.former(*_split(plan.ref), terms))):
+            yield from history_store.inherit(plan.ref, [Former(plan.value, None)], None, terms)
 
 
 def _split(ref: Ref) -> tuple[str, list[str]]:
@@ -144,23 +144,25 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
     """Delete the previous versions that have these values or are damaged, and date the current one."""
     date = written and min(written + _DATE_OFFSET, datetime.now(UTC))
 
-    def decide(here: FullEntry | None, _: FullEntry) -> FullEntry | None:
-        if here is None or here.present is None:
+    def decide(entry: FullEntry | None, _: FullEntry) -> FullEntry | None:
+        if entry is None or entry.present is None:
             return None
-        present = Former(here.present.value, date or here.present.written)
-        return here._replace(present=present, former=[each for each in here.former if each.value not in values])
+        present = Former(entry.present.value, date or entry.present.written)
+        return entry._replace(present=present, former=[each for each in entry.former if each.value not in values])
 
     def drop(store: Store, terms: Terms) -> Flow[None]:
         if isinstance(store, TransfersFullEntries):
             yield from store.merge_entries([FullEntry(ref, None)], decide, terms)
             return
-        archived = cast("HistoryStore", store)
+        history_store = cast("HistoryStore", store)
         if date is not None:
-            yield from archived.backdate(ref, date, terms)
-        former = yield from archived.former(*_split(ref), terms)
-        kept = [Former(value, version.written) for _, version, value in former if value and value not in values]
-        if len(kept) < len(former):
-            yield from archived.arrange(ref, kept, terms)
+            yield from history_store.backdate(ref, date, terms)
+        previous_versions = yield from history_store.former(*_split(ref), terms)
+        kept = [
+            Former(value, version.written) for _, version, value in previous_versions if value and value not in values
+        ]
+        if len(kept) < len(previous_versions):
+            yield from history_store.arrange(ref, kept, terms)
 
     yield from operations.administer(Verb.SET, drop, *ref)
     if written is not None and (info := (yield from _find_info(operations, ref))) and info.modified is not None:
@@ -171,8 +173,8 @@ def _read_previous(operations: Operations, ref: Ref) -> Flow[list[Former]]:
     """Return the stored forms of an entry's previous versions, the oldest first."""
 
     def read(store: Store, terms: Terms) -> Flow[list[Former]]:
-        former = yield from cast("HistoryStore", store).former(*_split(ref), terms)
-        return [Former(value, version.written) for _, version, value in former if value is not None]
+        previous_versions = yield from cast("HistoryStore", store).former(*_split(ref), terms)
+        return [Former(value, version.written) for _, version, value in previous_versions if value is not None]
 
     return operations.administer(Verb.GET_VERSION, read, *ref)
 

@@ -200,11 +200,11 @@ def _read_all_values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
 
 def _has_any_value(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[bool]:
     """Whether the entry has one of these values; another program may have stored a new one by now."""
-    left = yield from _read_all_values(operations, ref)
+    remaining = yield from _read_all_values(operations, ref)
     try:
-        return any(value in values for value in left)
+        return any(value in values for value in remaining)
     finally:
-        for value in left:
+        for value in remaining:
             value.wipe()
 
 
@@ -223,18 +223,18 @@ def _find_journals(
     for journal in journals:
         items = [matching.kind.codec.encode(item) for item in journal.items]
         if not mentions_secret(matching.kind.name, items, ref):
-            held = yield from matching.reader.read_all_saved(journal)
-            has_moved = matching.kind.name == "integrations" and has_moved_login(items, held, ref)
-            if not has_moved and not search.occurs_in(held.values()):
+            contents = yield from matching.reader.read_all_saved(journal)
+            has_moved = matching.kind.name == "integrations" and has_moved_login(items, contents, ref)
+            if not has_moved and not search.occurs_in(contents.values()):
                 continue
         _require_finished(operations, matching.kind, journal, ref)
         matching.journals.append(journal)
 
 
-def contains_value(value: Secret, held: bytes) -> bool:
-    """Return whether a value that is long enough to be recognized occurs in ``held``."""
+def contains_value(value: Secret, contents: bytes) -> bool:
+    """Return whether a value that is long enough to be recognized occurs in ``contents``."""
     with value.bytes as view:
-        return len(view) >= MIN_SEARCH_LENGTH and bytes(view) in held
+        return len(view) >= MIN_SEARCH_LENGTH and bytes(view) in contents
 
 
 def renew_history(operations: Operations) -> Flow[None]:
@@ -252,8 +252,8 @@ def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
     """Remove it from the offline copy of a server, whether or not that is in use now."""
     offline, terms = make_offline_middleware(0, serves=False), operations.terms()
     try:
-        copy = offline.copy((yield from operations.serving(terms)), terms)
-        if copy is not None:
-            yield from copy.forget(ref.service, [ref.name], terms, renewing=True)
+        cache = offline.copy((yield from operations.serving(terms)), terms)
+        if cache is not None:
+            yield from cache.forget(ref.service, [ref.name], terms, renewing=True)
     finally:
         offline.close()

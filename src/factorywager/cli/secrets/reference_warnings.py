@@ -27,18 +27,18 @@ def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False
             _warn(session, ref, purging=purging, instead=instead)
 
 
-def warn_of_sharing(session: Session, refs: Iterable[Ref], besides: Container[str]) -> None:
+def warn_of_sharing(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
     """Warn of each file of another folder, as of another work tree, whose programs get these entries too.
 
     Args:
-        besides: the files to skip.
+        excluded: the files to skip.
     """
     from ...project.migrated.file_references import find_file_references
 
     for ref in refs:
         with suppress(FactoryWagerError):
             others = [
-                file for file, _ in session.run(find_file_references(session.operations, ref)) if file not in besides
+                file for file, _ in session.run(find_file_references(session.operations, ref)) if file not in excluded
             ]
             if others:
                 session.output.warning(

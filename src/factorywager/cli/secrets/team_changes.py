@@ -78,7 +78,7 @@ class TeamCopyUpdater:
         if not self._session.dry_run:
             mark_written(self._copies.own.name, (pair.own for pair in own))
         self._compare(own, in_team=False)
-        self._compare({pair: gone for pair, gone in team.items() if pair not in own}, in_team=True)
+        self._compare({pair: is_deleted for pair, is_deleted in team.items() if pair not in own}, in_team=True)
 
     def _find_pair(self, store: str, ref: Ref) -> EntryPair | None:
         session, copies = self._session, self._copies
@@ -94,26 +94,27 @@ class TeamCopyUpdater:
     def _compare(self, pairs: Mapping[EntryPair, bool], *, in_team: bool) -> None:
         """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
         session, copies = self._session, self._copies
-        here, there = (copies.team, copies.own) if in_team else (copies.own, copies.team)
+        changed_store, other_store = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
-        named = session.get_cached(create_reported_set)
+        reported = session.get_cached(create_reported_set)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
         try:
-            old = session.run(read_entries(there, (other for _, other in refs.values())))
+            old = session.run(read_entries(other_store, (other for _, other in refs.values())))
             if not session.dry_run:
-                new = session.run(read_entries(here, (ref for ref, other in refs.values() if other in old)))
+                new = session.run(read_entries(changed_store, (ref for ref, other in refs.values() if other in old)))
             same = {
                 pair
                 for pair, (ref, other) in refs.items()
-                if ref in new and (new[ref] == old[other] or {(here.name, ref), (there.name, other)} <= named)
+                if ref in new
+                and (new[ref] == old[other] or {(changed_store.name, ref), (other_store.name, other)} <= reported)
             }  # `copy` has named both; its target cannot be read if it is protected
             stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
         except FactoryWagerError as error:
             if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
                 names = ", ".join(pair.name for pair in pairs)
                 session.output.warning(
-                    f"{self._describe(there)} may still have the old value of {names}: {error.message}"
+                    f"{self._describe(other_store)} may still have the old value of {names}: {error.message}"
                 )
             return
         finally:
@@ -121,7 +122,7 @@ class TeamCopyUpdater:
             wipe_entries(new)
         session.run(copies.record_copies(same))
         for pair in stale:
-            if (there.name, refs[pair][1]) not in named:
+            if (other_store.name, refs[pair][1]) not in reported:
                 session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
 
     def _advise(self, pair: EntryPair, *, in_team: bool, deleted: bool) -> str:
@@ -153,14 +154,14 @@ class TeamCopyUpdater:
         session = self._session
         found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
         pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
-        here = self._here.stored()  # the block may unlock a protected value
-        before = session.run(read_entries(here, pairs))
+        stored = self._here.stored()  # the block may unlock a protected value
+        before = session.run(read_entries(stored, pairs))
         try:
             yield
         finally:  # a rotation that fails halfway may have stored its new value
             after: dict[Ref, Secret | None] = {}
             try:
-                after = session.run(read_entries(here, before))
+                after = session.run(read_entries(stored, before))
             except FactoryWagerError as error:
                 session.output.warning(
                     f"{self.place} was not updated: {error.message}; run `fw check` to compare your store with the "
@@ -175,11 +176,11 @@ class TeamCopyUpdater:
     def _update(self, pair: EntryPair, old: Secret | None, new: Secret) -> None:
         session, (ref, other) = self._session, self._split(pair)
         with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
-            there = session.run(read_entries(self.operations, [other]))
+            other_values = session.run(read_entries(self.operations, [other]))
             plain = None if old is None else session.run(self._here.decrypt(ref, old))
-            is_copy = plain is not None and there.get(other) == plain
+            is_copy = plain is not None and other_values.get(other) == plain
             wipe_entries({other: plain})
-            wipe_entries(there)
+            wipe_entries(other_values)
             if is_copy:
                 value = session.run(self._here.decrypt(ref, new))
                 session.run(self.operations.set(other, value, StoreOptions(expires=new.expires)))

@@ -94,8 +94,8 @@ class TeamOperations:
         )
         yield from self._operations.set(ref, value, Options(value.expires))
 
-    def _administer(self, verb: Verb, act: Callable[[TeamAdmin, Terms], Flow[T]]) -> Flow[T]:
+    def _administer(self, verb: Verb, action: Callable[[TeamAdmin, Terms], Flow[T]]) -> Flow[T]:
         def administer(store: Store, terms: Terms) -> Flow[T]:
-            return act(cast("TeamStore", store).admin, terms)
+            return action(cast("TeamStore", store).admin, terms)
 
         return self._operations.administer(verb, administer)

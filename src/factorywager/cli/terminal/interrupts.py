@@ -23,19 +23,19 @@ def guarantee_cleanup(clean: Callable[[], object]) -> Iterator[None]:
         received.append(number)
         raise KeyboardInterrupt
 
-    before = {signal.SIGINT: signal.getsignal(signal.SIGINT)}
+    previous_handlers = {signal.SIGINT: signal.getsignal(signal.SIGINT)}
     for number in (getattr(signal, name) for name in _TERMINATING_SIGNALS if hasattr(signal, name)):
         if signal.getsignal(number) == signal.SIG_DFL:  # what is ignored (nohup) stays ignored
-            before[number] = signal.signal(number, end)
+            previous_handlers[number] = signal.signal(number, end)
     try:
         yield
     finally:
-        for number in before:
+        for number in previous_handlers:
             signal.signal(number, signal.SIG_IGN)
         try:
             clean()
         finally:
-            for number, handler in before.items():
+            for number, handler in previous_handlers.items():
                 signal.signal(number, handler)
             if received:
                 signal.raise_signal(received[0])

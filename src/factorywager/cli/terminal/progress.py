@@ -18,13 +18,13 @@ class ProgressLine:
     """An `OnProgress`; leaving its ``with`` block clears the line.
 
     Args:
-        words: the line's text; ``None`` leaves the line as it is.
+        format_line: the line's text; ``None`` leaves the line as it is.
         every: the least seconds between two updates.
     """
 
-    def __init__(self, output: Output, words: Callable[[Progress], str | None], *, every: float = 0.0) -> None:
+    def __init__(self, output: Output, format_line: Callable[[Progress], str | None], *, every: float = 0.0) -> None:
         self._output = output
-        self._words = words
+        self._words = format_line
         self._every = every
         self._next = time.monotonic() + _INITIAL_DELAY
         self._is_shown = False

@@ -25,8 +25,8 @@ _ARGUMENT_WARNING = (
 )
 
 
-def read_secret(session: Session, given: str | None, question: str) -> Secret:
-    """The value for an entry: ``given``; stdin for ``-``, or if stdin is not a terminal; else a hidden prompt.
+def read_secret(session: Session, argument: str | None, question: str) -> Secret:
+    """The value for an entry: ``argument``; stdin for ``-``, or if stdin is not a terminal; else a hidden prompt.
 
     Raises:
         ArgumentValueError: it is empty, holds a NUL, or is not UTF-8 text.
@@ -36,9 +36,9 @@ def read_secret(session: Session, given: str | None, question: str) -> Secret:
     """
     from ...model.storable import require_storable  # credential helpers import this module and do not need it
 
-    if given is not None and given != "-":
+    if argument is not None and argument != "-":
         session.output.warning(_ARGUMENT_WARNING)
-        raw = Secret(given)
+        raw = Secret(argument)
     elif os.isatty(_STDIN):
         try:
             raw = session.prompts.secret(question)

@@ -31,15 +31,15 @@ def make_passphrase_reader(session: Session, path: str) -> PassphrasePrompt:
     return read
 
 
-def warn_if_weak(session: Session, passphrase: Secret, opened: str = "the vault's files") -> Secret:
+def warn_if_weak(session: Session, passphrase: Secret, subject: str = "the vault's files") -> Secret:
     """The passphrase, with a warning if it can be guessed.
 
     Args:
-        opened: what it protects.
+        subject: what it protects.
     """
     # NIST SP 800-63B 5.1.1.2: at least eight characters
     if 0 < len(passphrase) < 8:
         session.output.warning(
-            f"this passphrase is short, so anyone with a copy of {opened} could guess it; use several words"
+            f"this passphrase is short, so anyone with a copy of {subject} could guess it; use several words"
         )
     return passphrase

@@ -95,14 +95,16 @@ class ProjectMove:
 
     def _copy(self, service: str, values: Mapping[Ref, Secret], infos: Mapping[Ref, Info]) -> Flow[None]:
         if self._to_vault:
-            wholes = [
+            full_entries = [
                 FullEntry(ref, Former(value, infos[ref].modified), created=infos[ref].created)
                 for ref, value in values.items()
             ]
-            yield from self._target.merge_entries(wholes, lambda old, new: new if old is None else None, self._terms())
+            yield from self._target.merge_entries(
+                full_entries, lambda old, new: new if old is None else None, self._terms()
+            )
         else:  # a keyring dates each write itself, so its history has to keep the real dates
-            with closing(HistoryStore(self._store, keeping=False)) as now:
-                dated = yield from self._list(now, service)
+            with closing(HistoryStore(self._store, keeping=False)) as history_store:
+                dated = yield from self._list(history_store, service)
             with closing(HistoryStore(self._target, keeping=False)) as target:
                 for ref, value in values.items():
                     yield from target.set(ref, value, self._terms(), Options(dated[ref].expires))

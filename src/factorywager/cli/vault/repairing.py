@@ -66,9 +66,9 @@ def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
     """
     found = []
     for directory in list_record_directories():
-        room, name = directory.rsplit(os.sep, 2)[1:]
-        store = "" if room == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
-        found.append(StoreRecords(f"{room}/{name}", directory, store))
+        kind, name = directory.rsplit(os.sep, 2)[1:]
+        store = "" if kind == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
+        found.append(StoreRecords(f"{kind}/{name}", directory, store))
     return found
 
 
@@ -109,17 +109,17 @@ def repair(
     Args:
         start_anew: move those aside that nothing opens.
     """
-    done = []
+    results = []
     for records in list_store_records(registry.names()):
 
         def repair_vault(vault: VaultStore) -> Flow[RepairResult]:
             return _repair_vault(vault, operations)
 
-        def give_up(vault: VaultStore) -> Flow[str | None]:
+        def set_aside(vault: VaultStore) -> Flow[str | None]:
             return vault.admin.start_anew(operations.terms())
 
         try:
-            done.append(
+            results.append(
                 RecordsRepairResult(
                     records, (yield from _with_vault(records, operations, settings, registry, repair_vault))
                 )
@@ -127,24 +127,26 @@ def repair(
         except FactoryWagerError as error:
             if _is_lost(records, error):
                 if start_anew:
-                    yield from _with_vault(records, operations, settings, registry, give_up)
-                done.append(RecordsRepairResult(records, None, error))
-    return done
+                    yield from _with_vault(records, operations, settings, registry, set_aside)
+                results.append(RecordsRepairResult(records, None, error))
+    return results
 
 
 def _is_lost(records: StoreRecords, error: FactoryWagerError) -> bool:
     """Whether the records can never be opened again, rather than their store being unavailable."""
-    alone = not records.store or is_user_store(records.store)
-    return isinstance(error, CorruptError) or (alone and isinstance(error, (NotFoundError, AuthenticationError)))
+    is_users_store = not records.store or is_user_store(records.store)
+    return isinstance(error, CorruptError) or (
+        is_users_store and isinstance(error, (NotFoundError, AuthenticationError))
+    )
 
 
 def _repair_vault(vault: VaultStore, operations: Operations) -> Flow[RepairResult]:
-    saved = yield from vault.admin.repair(operations.terms())
-    for lost in saved.lost:
+    result = yield from vault.admin.repair(operations.terms())
+    for lost in result.lost:
         # What a run has kept stays as an entry without a value, so that undoing the run reports the loss.
         if not (lost.ref.service == SERVICE and is_saved_value(lost.ref.name)):
             yield from vault.delete(lost.ref, operations.terms())
-    return saved
+    return result
 
 
 def _with_vault(
@@ -152,14 +154,14 @@ def _with_vault(
     operations: Operations,
     settings: Settings,
     registry: Registry,
-    act: Callable[[VaultStore], Flow[T]],
+    action: Callable[[VaultStore], Flow[T]],
 ) -> Flow[T]:
     """Run a function on the vault of some records, and close the store that has its key."""
     store = open_provider(registry.provider(records.store), settings) if records.store else open_user_store()
     key_operations = operations.on(store)
     vault = open_record_vault(records.directory, KeyStore(key_operations))
     try:
-        return (yield from act(vault))
+        return (yield from action(vault))
     finally:
         vault.close()
         key_operations.close()

@@ -99,7 +99,7 @@ class VaultOperations:
 
             admin = cast("VaultStore", store).admin
             try:
-                saved = yield from admin.repair(terms, progress)
+                result = yield from admin.repair(terms, progress)
             except (AuthenticationError, CorruptError, NotFoundError) as error:
                 if not start_anew:
                     raise
@@ -107,16 +107,16 @@ class VaultOperations:
                     error.hint = _FORGOTTEN_PASSPHRASE_HINT
                     raise
                 return RepairResult(0, (), 1, (yield from admin.start_anew(terms)))
-            for lost in saved.lost:
+            for lost in result.lost:
                 # no user can set these again, and the code that needs one makes it, or reports the loss
                 if is_reserved(lost.ref.service) and not isinstance(store, DryRunStore):
                     yield from store.delete(lost.ref, terms)
-            return saved
+            return result
 
         return self._operations.administer(Verb.REPAIR, repair)
 
-    def _administer(self, verb: Verb, act: Callable[[VaultAdmin, Terms], Flow[T]]) -> Flow[T]:
+    def _administer(self, verb: Verb, action: Callable[[VaultAdmin, Terms], Flow[T]]) -> Flow[T]:
         def administer(store: Store, terms: Terms) -> Flow[T]:
-            return act(cast("VaultStore", store).admin, terms)
+            return action(cast("VaultStore", store).admin, terms)
 
         return self._operations.administer(verb, administer)

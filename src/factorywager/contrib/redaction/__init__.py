@@ -93,9 +93,9 @@ class Redactor:
         """
         from .objects import ObjectWalk, TextCollector
 
-        reading = TextCollector(self)
-        reading(value)
-        return ObjectWalk(self)(value) if reading.must_copy or self.finds(reading.texts) else value
+        collector = TextCollector(self)
+        collector(value)
+        return ObjectWalk(self)(value) if collector.must_copy or self.finds(collector.texts) else value
 
     def finds(self, texts: Sequence[str | bytes]) -> bool:
         """Return whether any of the texts contains a secret. Searching many at once costs little more than one."""

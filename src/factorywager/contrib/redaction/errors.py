@@ -52,39 +52,39 @@ class ExceptionCopier:
         """Copy an exception, its causes and this traceback, with secrets masked."""
         if id(error) in self._made:
             return self._made[id(error)]
-        made = self._copy_instance(error)
-        made.__context__ = error.__context__ and self.error(error.__context__, error.__context__.__traceback__)
-        made.__cause__ = error.__cause__ and self.error(error.__cause__, error.__cause__.__traceback__)
-        made.__suppress_context__ = error.__suppress_context__
-        return made.with_traceback(traceback and self._traceback(traceback))
+        copy = self._copy_instance(error)
+        copy.__context__ = error.__context__ and self.error(error.__context__, error.__context__.__traceback__)
+        copy.__cause__ = error.__cause__ and self.error(error.__cause__, error.__cause__.__traceback__)
+        copy.__suppress_context__ = error.__suppress_context__
+        return copy.with_traceback(traceback and self._traceback(traceback))
 
     def _copy_instance(self, error: BaseException) -> BaseException:
         """Copy an exception as the same class, if the copy formats the same way."""
         kind = type(error)
         base: Any = next(each for each in kind.__mro__ if each.__module__ == "builtins")
         text = self._redactor.text(try_format(str, error) or "")
-        made: Any
+        copy: Any
         try:
             if isinstance(error, BaseExceptionGroup):
                 members = [self.error(each, each.__traceback__) for each in error.exceptions]
-                made = self._made[id(error)] = base.__new__(kind, self._redactor.text(error.message), members)
+                copy = self._made[id(error)] = base.__new__(kind, self._redactor.text(error.message), members)
             else:
-                made = self._made[id(error)] = base.__new__(kind)
-                made.args = self._walk(error.args)
-            self._fill(made, error)
-            if (try_format(str, made) or "") == text:
-                return cast("BaseException", made)
+                copy = self._made[id(error)] = base.__new__(kind)
+                copy.args = self._walk(error.args)
+            self._fill(copy, error)
+            if (try_format(str, copy) or "") == text:
+                return cast("BaseException", copy)
         except TypeError:  # a class that is written in C
             pass
         texts = text, self._redactor.text(try_format(repr, error) or "")
-        made = self._made[id(error)] = _make_proxy_exception(kind, base, texts, error, self._redactor.within)
-        self._fill(made, error)
-        return cast("BaseException", made)
+        copy = self._made[id(error)] = _make_proxy_exception(kind, base, texts, error, self._redactor.within)
+        self._fill(copy, error)
+        return cast("BaseException", copy)
 
-    def _fill(self, made: Any, error: BaseException) -> None:
+    def _fill(self, copy: Any, error: BaseException) -> None:
         # `obj` is any object that lacks an attribute, and formatters only list its names, to suggest another one.
         set_attributes(
-            made, {name: item if name == "obj" else self._walk(item) for name, item in read_attributes(error).items()}
+            copy, {name: item if name == "obj" else self._walk(item) for name, item in read_attributes(error).items()}
         )
 
     def _traceback(self, traceback: TracebackType) -> TracebackType | None:
@@ -93,12 +93,12 @@ class ExceptionCopier:
         while step is not None:
             steps.append(step)
             step = step.tb_next
-        made = None
+        copy = None
         for step in reversed(steps):
             source = _source(self._redactor, step.tb_frame)
             code, instruction = _make_code(step.tb_frame.f_code, step.tb_lasti, step.tb_lineno, source)
-            made = TracebackType(made, _make_frame(self._redactor, code, step.tb_frame), instruction, step.tb_lineno)
-        return made
+            copy = TracebackType(copy, _make_frame(self._redactor, code, step.tb_frame), instruction, step.tb_lineno)
+        return copy
 
 
 def _make_proxy_exception(kind: type, base: type, texts: tuple[str, str], *forwarding: Any) -> Any:
@@ -108,8 +108,8 @@ def _make_proxy_exception(kind: type, base: type, texts: tuple[str, str], *forwa
         "__qualname__": kind.__qualname__,
         "__reduce__": lambda self: (Exception, (str(self),)),  # no other process knows this class
     }
-    likeness: Any = type(kind.__name__, (MaskedProxy, base), names)
-    return likeness.make(texts, *forwarding)
+    proxy_type: Any = type(kind.__name__, (MaskedProxy, base), names)
+    return proxy_type.make(texts, *forwarding)
 
 
 @lru_cache(1024)
@@ -128,15 +128,15 @@ def _make_code(code: CodeType, instruction: int, line: int, source: str) -> tupl
         if isinstance(node, ast.stmt | ast.expr):
             node.lineno, node.end_lineno = begin - first + 1, end - first + 1
             node.col_offset, node.end_col_offset = column, end_column
-    made = compile(ast.Module([statement], []), source, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
-    made = made.replace(
+    compiled = compile(ast.Module([statement], []), source, "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
+    compiled = compiled.replace(
         co_name=code.co_name,
         co_qualname=getattr(code, "co_qualname", code.co_name),
         co_firstlineno=first,
-        co_flags=made.co_flags & ~CO_COROUTINE | _kind(code),
+        co_flags=compiled.co_flags & ~CO_COROUTINE | _kind(code),
     )
-    there = (begin, end, None, None) if column < 0 else (begin, end, column, end_column)
-    return made, 2 * list(made.co_positions()).index(there)
+    position = (begin, end, None, None) if column < 0 else (begin, end, column, end_column)
+    return compiled, 2 * list(compiled.co_positions()).index(position)
 
 
 def _kind(code: CodeType) -> int:
@@ -150,9 +150,9 @@ def _make_frame(redactor: Redactor, code: CodeType, frame: FrameType) -> FrameTy
     if isinstance(code.co_filename, _MaskedSource):
         names.update(__loader__=code.co_filename, __spec__=None)
     generator = eval(code, names, _MaskedLocals(redactor, frame))  # noqa: S307 - runs nothing
-    made: FrameType = generator.cr_frame if _kind(code) == CO_COROUTINE else generator.gi_frame
+    new_frame: FrameType = generator.cr_frame if _kind(code) == CO_COROUTINE else generator.gi_frame
     generator.close()
-    return made
+    return new_frame
 
 
 class _MaskedLocals(Mapping[str, Any]):
@@ -219,9 +219,9 @@ class _MaskedSource(str):
     @classmethod
     def make(cls, name: str, redactor: Redactor, lines: list[str]) -> _MaskedSource:
         """For a file with these lines."""
-        made = cls(name)
-        made._redactor, made._lines = redactor, [redactor.text(line) for line in lines]
-        return made
+        instance = cls(name)
+        instance._redactor, instance._lines = redactor, [redactor.text(line) for line in lines]
+        return instance
 
     def put(self) -> None:
         """Put the lines into `linecache`, which may have been emptied."""

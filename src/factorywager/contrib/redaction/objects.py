@@ -35,11 +35,11 @@ class MaskedProxy:
     __clean: Callable[[Any], Any] = str
 
     @classmethod
-    def make(cls, texts: tuple[str, str], of: Any = None, clean: Callable[[Any], Any] = str) -> Any:
+    def make(cls, texts: tuple[str, str], original: Any = None, clean: Callable[[Any], Any] = str) -> Any:
         """Create an object that returns these texts from `str` and `repr`."""
-        made = cls.__new__(cls, texts[0]) if issubclass(cls, str) else cls.__new__(cls)
-        made.__texts, made.__of, made.__clean = texts, of, clean
-        return made
+        proxy = cls.__new__(cls, texts[0]) if issubclass(cls, str) else cls.__new__(cls)
+        proxy.__texts, proxy.__of, proxy.__clean = texts, original, clean
+        return proxy
 
     def __str__(self) -> str:
         return self.__texts[0]
@@ -166,33 +166,33 @@ class ObjectWalk:
     def _dict(self, value: dict[Any, Any]) -> Any:
         """Copy a dict as the same class (gunicorn's has a default for every key), without calling its hooks."""
         base: Any = OrderedDict if isinstance(value, OrderedDict) else dict
-        made = base.__new__(type(value))
+        copy = base.__new__(type(value))
         if isinstance(value, defaultdict):
-            made.default_factory = value.default_factory
+            copy.default_factory = value.default_factory
         if hasattr(value, "__dict__"):
-            vars(made).update(vars(value))
-        self._copies[id(value)] = value, made
+            vars(copy).update(vars(value))
+        self._copies[id(value)] = value, copy
         is_same = True
         for name, item in base.items(value):
             clean_name, clean = self(name), self(item)
             is_same = is_same and clean_name is name and clean is item
-            while clean_name is not name and base.__contains__(made, clean_name):
+            while clean_name is not name and base.__contains__(copy, clean_name):
                 clean_name = f"{clean_name}'"  # two names may have the same value
-            base.__setitem__(made, clean_name, clean)
-        return value if is_same else made
+            base.__setitem__(copy, clean_name, clean)
+        return value if is_same else copy
 
-    def _list(self, value: Any, made: Any) -> Any:
-        self._copies[id(value)] = value, made
+    def _list(self, value: Any, copy: Any) -> Any:
+        self._copies[id(value)] = value, copy
         for at, item in enumerate(value):
-            made[at] = self(item)
-        return value if _are_identical(made, value) else made
+            copy[at] = self(item)
+        return value if _are_identical(copy, value) else copy
 
     def _tuple(self, value: tuple[Any, ...]) -> Any:
         match value:
             case (type(), BaseException() as error, traceback) if traceback is None or hasattr(traceback, "tb_frame"):
                 self.must_copy = True  # its variables are not read before a formatter asks for them
-                made = self.error(error, traceback)
-                items = [type(made), made, made.__traceback__]
+                copy = self.error(error, traceback)
+                items = [type(copy), copy, copy.__traceback__]
             case _:
                 items = list(map(self, value))
         return value if _are_identical(items, value) else tuple.__new__(type(value), items)
@@ -208,10 +208,10 @@ class ObjectWalk:
         if (
             must_copy and self._names is None and not hasattr(kind, "__del__")
         ):  # which would end what both objects share
-            made = object.__new__(kind)
-            set_attributes(made, clean)
-            if self._object(made) is made:
-                return made
+            copy = object.__new__(kind)
+            set_attributes(copy, clean)
+            if self._object(copy) is copy:
+                return copy
         return self._object(value, must_copy=must_copy)
 
     def _object(self, value: Any, *, must_copy: bool = False) -> Any:
@@ -232,10 +232,10 @@ class ObjectWalk:
             return value
         if self._names is None:
             return MaskedText.make(texts, value, self._redactor.within)
-        made = MaskedProxy.make(texts, value, self._redactor.within)
-        has = getattr(value, "__dict__", {})
-        vars(made).update({name: self(has[name]) for name in self._names if name in has})
-        return made
+        proxy = MaskedProxy.make(texts, value, self._redactor.within)
+        attributes = getattr(value, "__dict__", {})
+        vars(proxy).update({name: self(attributes[name]) for name in self._names if name in attributes})
+        return proxy
 
     def _unreadable(self, value: Any) -> Any:
         """A text as Python writes it in tracebacks: the object's own methods fail, and the line would be lost."""
@@ -283,17 +283,17 @@ def read_attributes(value: Any) -> dict[str, Any]:
     return {**found, **getattr(value, "__dict__", {})}
 
 
-def set_attributes(made: Any, items: Mapping[str, Any]) -> None:
+def set_attributes(target: Any, items: Mapping[str, Any]) -> None:
     """Give an object these attributes, in the same way."""
     for name, item in items.items():
-        slot = next((vars(kind)[name] for kind in type(made).__mro__ if name in vars(kind)), None)
+        slot = next((vars(kind)[name] for kind in type(target).__mro__ if name in vars(kind)), None)
         if isinstance(slot, MemberDescriptorType):
             if item is None and slot.__objclass__.__module__ == "builtins":
                 continue  # it has none: an OSError would write it
             with suppress(AttributeError, TypeError):  # it is read-only
-                slot.__set__(made, item)
+                slot.__set__(target, item)
         else:
-            vars(made)[name] = item
+            vars(target)[name] = item
 
 
 def try_format(function: Callable[[Any], str], value: Any) -> str | None:

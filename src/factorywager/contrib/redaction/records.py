@@ -44,8 +44,8 @@ def _redact_record(redactor: Redactor, record: LogRecord) -> LogRecord:
         record = copy(record)
         record.msg = event
     message = _message(record)
-    reading = TextCollector(redactor)
-    texts = reading.texts
+    collector = TextCollector(redactor)
+    texts = collector.texts
     if message is not None:
         texts.append(message)
     for name, value in vars(record).items():
@@ -54,8 +54,8 @@ def _redact_record(redactor: Redactor, record: LogRecord) -> LogRecord:
                 texts.append(value)
         elif value and name not in _STANDARD_FIELDS:
             for each in value if name == "args" and type(value) is tuple else (value,):
-                reading(each)
-    if not reading.must_copy and not redactor.finds(texts):
+                collector(each)
+    if not collector.must_copy and not redactor.finds(texts):
         return record
     clean = copy(record)
     walk = ObjectWalk(redactor)
@@ -83,8 +83,8 @@ def _flatten_message(redactor: Redactor, record: LogRecord, message: str) -> Non
     if parts is not None and parts.count(_MASK) >= message.count(_MASK) and redactor.text(parts) == parts:
         return
     # Some formatters read the arguments, so these stay: the message takes them, and writes nothing of them.
-    takes = "%.0s" * len(record.args) if isinstance(record.args, tuple) else ""
-    record.msg = message.replace("%", "%%") + takes
+    consume_args = "%.0s" * len(record.args) if isinstance(record.args, tuple) else ""
+    record.msg = message.replace("%", "%%") + consume_args
     if _message(record) != message:
         record.msg, record.args = message, ()
     if _message(record) != message:  # it is of a class that forms its message in another way

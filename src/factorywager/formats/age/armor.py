@@ -16,9 +16,9 @@ _LINE_BYTES: Final = 48  # 64 columns
 _MAX_LINE: Final = 1024  # age allows this much white space around the armor
 
 
-def decode_text(pieces: Iterable[bytes]) -> Iterator[str]:
+def decode_text(chunks: Iterable[bytes]) -> Iterator[str]:
     """Decode UTF-8, or the UTF-16 that `>` writes in Windows PowerShell, without a byte-order mark."""
-    rest = iter(pieces)
+    rest = iter(chunks)
     first = next(rest, b"")
     is_wide = first.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     return codecs.iterdecode(chain([first], rest), "utf-16" if is_wide else "utf-8-sig", "replace")
@@ -29,16 +29,16 @@ def is_armored(start: bytes) -> bool:
     return "".join(decode_text([start[: 4 * _MAX_LINE]])).lstrip().startswith(_BEGIN)
 
 
-def remove_armor(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def remove_armor(chunks: Iterable[bytes]) -> Iterator[bytes]:
     """Yield the binary form of a file, whether or not it is armored.
 
     Args:
-        pieces: the file. The first piece must be long enough for `is_armored`.
+        chunks: the file. The first piece must be long enough for `is_armored`.
 
     Raises:
         CorruptError: the armor is invalid.
     """
-    rest = iter(pieces)
+    rest = iter(chunks)
     first = next(rest, b"")
     if not is_armored(first):
         yield from chain([first], rest)
@@ -63,15 +63,15 @@ def remove_armor(pieces: Iterable[bytes]) -> Iterator[bytes]:
     raise _make_armor_error("its END line is missing")
 
 
-def _split_lines(pieces: Iterable[str]) -> Iterator[str]:
-    begun = ""
-    for piece in pieces:
-        *lines, begun = (begun + piece).split("\n")
+def _split_lines(chunks: Iterable[str]) -> Iterator[str]:
+    partial_line = ""
+    for piece in chunks:
+        *lines, partial_line = (partial_line + piece).split("\n")
         yield from (line.removesuffix("\r") for line in lines)
-        if len(begun) > _MAX_LINE:
+        if len(partial_line) > _MAX_LINE:
             raise _make_armor_error("a line is too long")
-    if begun:
-        yield begun.removesuffix("\r")
+    if partial_line:
+        yield partial_line.removesuffix("\r")
 
 
 def _make_armor_error(reason: str) -> CorruptError:

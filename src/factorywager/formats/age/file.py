@@ -34,8 +34,8 @@ class AgeEncryptor:
         self.key = os.urandom(KEY_BYTES)
         nonce = os.urandom(_NONCE_BYTES)
         wrapped = [each.wrap(self.key) for each in recipients]
-        found = [stanza for each in wrapped for stanza in (each if isinstance(each, list) else [each])]
-        self.header = _encode_header(found, self.key) + nonce
+        stanzas = [stanza for each in wrapped for stanza in (each if isinstance(each, list) else [each])]
+        self.header = _encode_header(stanzas, self.key) + nonce
         if len(self.header) > MAX_HEADER_SIZE:
             raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")
         self._chunks = _ChunkCipher(self.key, nonce)
@@ -66,12 +66,12 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
     """
     lines = data.split(b"\n--- ", 1)[0].split(b"\n")
     at = sum(len(line) + 1 for line in lines)
-    found: list[Stanza] = []
+    stanzas: list[Stanza] = []
     try:
-        mark, check = data[at : at + 4], data[at + 4 : at + 47].decode()
+        mark, mac = data[at : at + 4], data[at + 4 : at + 47].decode()
         if lines[0].decode() != FIRST_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
             raise ValueError("form")
-        decode_base64(check, 32)
+        decode_base64(mac, 32)
         rest = iter([line.decode() for line in lines[1:]])
         for line in rest:
             _, *arguments = line.split(" ")
@@ -80,17 +80,17 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
                 body += part
             if not re.fullmatch(r"->( [!-~]+)+", line) or len(part) > _COLUMNS:
                 raise ValueError("stanza")
-            found.append(Stanza(tuple(arguments), decode_base64(body + part)))
-        if not found:
+            stanzas.append(Stanza(tuple(arguments), decode_base64(body + part)))
+        if not stanzas:
             raise ValueError("recipients")
     except (ValueError, StopIteration):
         raise CorruptError("not an age-encrypted file") from None
-    for kind, *others in (stanza.arguments for stanza in found):
+    for kind, *others in (stanza.arguments for stanza in stanzas):
         if _ARGUMENTS.get(kind) not in (None, 1 + len(others)):
             raise CorruptError(f"the header is damaged: invalid {kind} recipient")
-        if kind == "scrypt" and len(found) > 1:
+        if kind == "scrypt" and len(stanzas) > 1:
             raise CorruptError("the header is damaged: a passphrase must be the only recipient")
-    return found, at + 48
+    return stanzas, at + 48
 
 
 def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
@@ -104,19 +104,19 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]
         CorruptError: the header is damaged.
         UnavailableError, LockedError: none opens it, and a plugin could not be tried.
     """
-    found, end = parse_header(data)
+    stanzas, end = parse_header(data)
     failures: list[Exception] = []
     for identity in sorted(identities, key=lambda each: isinstance(each, DeviceIdentity)):
         if isinstance(identity, DeviceIdentity):
             try:
-                key = identity.unwrap_any(found)
+                key = identity.unwrap_any(stanzas)
             except (UnavailableError, LockedError) as error:  # another device may be at hand
                 failures.append(error)
                 continue
         else:
-            key = next(filter(None, map(identity.unwrap, found)), None)
+            key = next(filter(None, map(identity.unwrap, stanzas)), None)
         if key is not None:
-            if _encode_header(found, key) != data[:end]:
+            if _encode_header(stanzas, key) != data[:end]:
                 raise CorruptError("the header is damaged")
             return key
     raise next(iter(failures), AuthenticationError("the file is encrypted to a different key"))
@@ -124,8 +124,8 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]
 
 def encrypt(data: bytes, recipients: Sequence[Recipient]) -> bytes:
     """Return a small file with these contents."""
-    sealing = AgeEncryptor(recipients)
-    return b"".join([sealing.header, *sealing.add(data), sealing.end()])
+    encryptor = AgeEncryptor(recipients)
+    return b"".join([encryptor.header, *encryptor.add(data), encryptor.end()])
 
 
 def decrypt(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
@@ -171,11 +171,11 @@ class _ChunkCipher:
     def seal(self, text: bytes | bytearray | memoryview, *, last: bool = False) -> bytes:
         return self._cipher.encrypt(self._nonce(last), text, None)
 
-    def open(self, sealed: bytes, *, last: bool) -> bytes:
+    def open(self, ciphertext: bytes, *, last: bool) -> bytes:
         from cryptography.exceptions import InvalidTag
 
         try:
-            return self._cipher.decrypt(self._nonce(last), sealed, None)
+            return self._cipher.decrypt(self._nonce(last), ciphertext, None)
         except InvalidTag:
             raise CorruptError("the file is damaged or truncated") from None
 
@@ -191,6 +191,6 @@ def encode_stanza(stanza: Stanza) -> str:
     return "\n".join([" ".join(("->", *stanza.arguments)), *lines, ""])
 
 
-def _encode_header(found: Sequence[Stanza], key: bytes) -> bytes:
-    text = f"{FIRST_LINE}\n{''.join(map(encode_stanza, found))}---".encode()
+def _encode_header(stanzas: Sequence[Stanza], key: bytes) -> bytes:
+    text = f"{FIRST_LINE}\n{''.join(map(encode_stanza, stanzas))}---".encode()
     return text + b" " + encode_base64(hmac.digest(derive_key(key, b"", b"header"), text, "sha256")).encode() + b"\n"

@@ -167,40 +167,40 @@ def read_identities(
         lines = [(number, line) for number, line in lines if line.upper().startswith(SECRET_PREFIX)]
     elif any("PRIVATE KEY-----" in line for _, line in lines):
         raise _make_damaged_error(where)
-    found: list[PrivateKey | SshIdentity | PluginIdentity] = [*ssh]
+    identities: list[PrivateKey | SshIdentity | PluginIdentity] = [*ssh]
     unsupported = []
     for number, line in lines:
         if line.startswith(f"{SECRET_PREFIX}PQ-"):
             unsupported.append(f"{where}, line {number}: post-quantum keys are not supported")
         elif line.startswith("AGE-PLUGIN-"):
             if plugin := parse_plugin_identity(line, text.splitlines()[: number - 1]):
-                found.append(plugin)
+                identities.append(plugin)
             else:
                 unsupported.append(f"{where}, line {number}: invalid age plugin identity")
         elif not line.startswith("Public key: age1"):  # what `age-keygen` prints to stderr
-            found.append(_parse_age_key(line, f"{where}, line {number}"))
-    if not found:
+            identities.append(_parse_age_key(line, f"{where}, line {number}"))
+    if not identities:
         raise ArgumentValueError(next(iter(unsupported), f"{where}: no private keys found"), hint=_WHICH_FILE)
     for message in unsupported:
         warn(f"{message}; skipped this key")
-    return found
+    return identities
 
 
-def _parse_age_key(line: str, place: str) -> PrivateKey:
+def _parse_age_key(line: str, location: str) -> PrivateKey:
     if line.upper().startswith(SECRET_PREFIX):
         try:
             return PrivateKey(decode_age_key(SECRET_PREFIX.lower(), line))
         except ValueError:
-            raise ArgumentValueError(f"{place}: invalid age private key", hint="check it for typos") from None
+            raise ArgumentValueError(f"{location}: invalid age private key", hint="check it for typos") from None
     if is_public_key(line):
-        raise ArgumentValueError(f"{place}: expected a private key, found a public key", hint=_WHICH_FILE)
+        raise ArgumentValueError(f"{location}: expected a private key, found a public key", hint=_WHICH_FILE)
     if line.startswith("PuTTY-User-Key-File"):
         raise ArgumentValueError(
-            f"{place}: PuTTY keys are not supported",
+            f"{location}: PuTTY keys are not supported",
             hint="convert the key with `puttygen FILE -O private-openssh -o NEW_FILE`",
         )
     raise ArgumentValueError(
-        f"{place}: expected an age or SSH private key", hint=f"{_WHICH_FILE}; comments start with #"
+        f"{location}: expected an age or SSH private key", hint=f"{_WHICH_FILE}; comments start with #"
     )
 
 

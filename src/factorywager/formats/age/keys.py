@@ -247,8 +247,8 @@ def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
     raw, padding = bytes(size), -8 * size % 5
     if text in (text.lower(), text.upper()) and len(text) == len(kind) + 7 + (8 * size + padding) // 5:
         number = 0
-        for sign in text.lower()[len(kind) + 1 : -6]:
-            number = number << 5 | _ALPHABET.index(sign)
+        for char in text.lower()[len(kind) + 1 : -6]:
+            number = number << 5 | _ALPHABET.index(char)
         raw = (number >> padding).to_bytes(size)
     if _bech32(kind, raw) != text.lower():
         raise ValueError("bech32")
@@ -262,7 +262,7 @@ def is_bech32(text: str) -> bool:
 
 
 def _expand_prefix(kind: str) -> list[int]:
-    return [*(ord(sign) >> 5 for sign in kind), 0, *(ord(sign) & 31 for sign in kind)]
+    return [*(ord(char) >> 5 for char in kind), 0, *(ord(char) & 31 for char in kind)]
 
 
 def _polymod(values: list[int]) -> int:

@@ -45,7 +45,7 @@ def list_key_lines(text: str) -> list[tuple[int, str]]:
 
 
 def read_recipients(
-    text: str, where: str, warn: Callable[[str], None] | None = None, most_rsa_bits: int = MAX_RSA_BITS
+    text: str, where: str, warn: Callable[[str], None] | None = None, max_rsa_bits: int = MAX_RSA_BITS
 ) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the different public keys in a list that has one on each line.
 
@@ -57,28 +57,28 @@ def read_recipients(
         ArgumentValueError: a line is not a public key, or no usable key is left.
     """
     lines = list_key_lines(text)
-    found = []
+    recipients = []
     for number, line in lines:
         try:
-            found.append(parse_recipient(line, most_rsa_bits))
+            recipients.append(parse_recipient(line, max_rsa_bits))
         except ArgumentValueError as error:
-            place = f"{where}, line {number}" if "\n" in text.strip() else where
+            location = f"{where}, line {number}" if "\n" in text.strip() else where
             if warn is None or len(lines) == 1 or _decode_ssh_key(line) is None:
-                raise ArgumentValueError(f"{place}: {error.message}", hint=error.hint) from None
-            warn(f"{place}: skipped a key: {error.message}")
-    if not found:
+                raise ArgumentValueError(f"{location}: {error.message}", hint=error.hint) from None
+            warn(f"{location}: skipped a key: {error.message}")
+    if not recipients:
         raise ArgumentValueError(f"{where}: no {'usable ' if lines else ''}public keys found", hint=_CREATE)
-    return list(dict.fromkeys(found))
+    return list(dict.fromkeys(recipients))
 
 
-def parse_recipient(line: str, most_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | RsaPublicKey | PluginRecipient:
+def parse_recipient(line: str, max_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | RsaPublicKey | PluginRecipient:
     """Return the key in a line: ``age1…``, or ``ssh-ed25519 …`` or ``ssh-rsa …`` with an optional comment.
 
     Raises:
         ArgumentValueError: it is not a public key that age can encrypt to.
     """
     if (wire := _decode_ssh_key(line)) is not None:
-        return _parse_ssh_key(line.split(maxsplit=1)[0], wire, most_rsa_bits)
+        return _parse_ssh_key(line.split(maxsplit=1)[0], wire, max_rsa_bits)
     if has_private_key(line):
         raise ArgumentValueError(
             "expected a public key, found a private key",
@@ -112,7 +112,7 @@ def _decode_ssh_key(line: str) -> bytes | None:
     return wire if is_key else None
 
 
-def _parse_ssh_key(kind: str, wire: bytes, most_rsa_bits: int) -> PublicKey | RsaPublicKey:
+def _parse_ssh_key(kind: str, wire: bytes, max_rsa_bits: int) -> PublicKey | RsaPublicKey:
     key: PublicKey | RsaPublicKey
     if kind not in ("ssh-ed25519", "ssh-rsa"):
         raise ArgumentValueError(f"age does not support {kind} keys", hint=_CREATE)
@@ -124,12 +124,12 @@ def _parse_ssh_key(kind: str, wire: bytes, most_rsa_bits: int) -> PublicKey | Rs
         else:
             _, point = split_ssh_fields(wire)
             key = PublicKey(convert_ed25519(point), wire)
-        if _MIN_RSA_BITS <= bits <= most_rsa_bits:
+        if _MIN_RSA_BITS <= bits <= max_rsa_bits:
             key.wrap(bytes(KEY_BYTES))  # fails for an invalid exponent, or a point of low order
             return key
     except ValueError:
         raise ArgumentValueError(f"invalid {kind} key", hint="check that the whole key was copied") from None
     limit = f"at least {_MIN_RSA_BITS} are required"
-    if bits > most_rsa_bits:
-        limit = f"at most {most_rsa_bits} are supported"
+    if bits > max_rsa_bits:
+        limit = f"at most {max_rsa_bits} are supported"
     raise ArgumentValueError(f"the RSA key has {bits} bits, but {limit}", hint=_CREATE)

@@ -42,12 +42,15 @@ class TaggedKey(NamedTuple):
             public = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), point)
         except ValueError:
             raise ArgumentValueError("invalid age public key", hint="check it for typos") from None
-        own = ec.generate_private_key(ec.SECP256R1())
-        share, theirs = (
-            each.public_bytes(Encoding.X962, PublicFormat.UncompressedPoint) for each in (own.public_key(), public)
+        ephemeral = ec.generate_private_key(ec.SECP256R1())
+        share, recipient_point = (
+            each.public_bytes(Encoding.X962, PublicFormat.UncompressedPoint)
+            for each in (ephemeral.public_key(), public)
         )
-        agreed = _extract(_KEM, b"", b"eae_prk", own.exchange(ec.ECDH(), public))
-        secret = _extract(_SUITE, _expand(_KEM, agreed, b"shared_secret", share + theirs, 32), b"secret", b"")
+        shared_key = _extract(_KEM, b"", b"eae_prk", ephemeral.exchange(ec.ECDH(), public))
+        secret = _extract(
+            _SUITE, _expand(_KEM, shared_key, b"shared_secret", share + recipient_point, 32), b"secret", b""
+        )
         context = b"\0" + _extract(_SUITE, b"", b"psk_id_hash", b"") + _extract(_SUITE, b"", b"info_hash", _LABEL)
         cipher = ChaCha20Poly1305(_expand(_SUITE, secret, b"key", context, 32))
         body = cipher.encrypt(_expand(_SUITE, secret, b"base_nonce", context, 12), key, None)

@@ -56,9 +56,9 @@ def anchor_name(log: str) -> str:
     return f"{log}.anchor"
 
 
-def encode_anchor(number: int, code: bytes, time: int) -> bytes:
+def encode_anchor(number: int, mac: bytes, time: int) -> bytes:
     """An anchor as bytes."""
-    return b"%d %b %d" % (number, code, time)
+    return b"%d %b %d" % (number, mac, time)
 
 
 def decode_anchor(text: str) -> LogAnchor | None:
@@ -110,8 +110,8 @@ def draft_mismatch_record(directory: str, state: LogState, by: str, anchor: LogA
     if anchor.number <= number:
         from .segments import find_record_mac
 
-        code = state.before if anchor.number == number else find_record_mac(directory, anchor.number - 1)
-        if code in (None, anchor.code):  # a record that was pruned has no code any more
+        mac = state.before if anchor.number == number else find_record_mac(directory, anchor.number - 1)
+        if mac in (None, anchor.code):  # a record that was pruned has no code any more
             return []
     return [draft_record("replaced", {"by": by, "records": anchor.number})]
 
@@ -131,9 +131,9 @@ def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
         if state is None:
             return False
         ref = Ref(AUDIT, anchor_name(state.log))
-        earlier = yield from store.get(ref, terms)
+        previous = yield from store.get(ref, terms)
         drafts = draft_mismatch_record(
-            log.directory, state, state.store, None if earlier is None else decode_anchor(earlier.reveal())
+            log.directory, state, state.store, None if previous is None else decode_anchor(previous.reveal())
         )
         if drafts:
             state = (yield from log.write(drafts)) or state

@@ -77,6 +77,6 @@ class CachedReads:
 
 
 def _record(reference: weakref.ref[CachedReads]) -> None:
-    counted = reference()
-    if counted is not None:
-        counted.record()
+    cached_reads = reference()
+    if cached_reads is not None:
+        cached_reads.record()

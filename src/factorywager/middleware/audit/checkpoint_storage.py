@@ -39,21 +39,21 @@ def commit_to_git(directory: str, note: str) -> Flow[str]:
     """
     blob = yield from _git(directory, "hash-object", "-w", "--stdin", given=note.encode())
     tree = yield from _git(directory, "mktree", given=f"100644 blob {blob}\t{_FILE}\n".encode())
-    before = (yield from _run(directory, "rev-parse", "--verify", "--quiet", REF)).output.decode().strip()
-    parents = ["-p", before] if before else []
+    parent = (yield from _run(directory, "rev-parse", "--verify", "--quiet", REF)).output.decode().strip()
+    parents = ["-p", parent] if parent else []
     size = note.split("\n")[1]
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
-    moved = yield from _run(directory, "update-ref", REF, commit, before or _NULL_COMMIT)
-    if moved.status:
-        raise ConflictError(f"{directory}: cannot update {REF}: {moved.complaint}", hint="try again")
+    update = yield from _run(directory, "update-ref", REF, commit, parent or _NULL_COMMIT)
+    if update.status:
+        raise ConflictError(f"{directory}: cannot update {REF}: {update.complaint}", hint="try again")
     return commit
 
 
-def save_to_openbao(server: BaseOperations, keeper: BaseOperations, path: str, note: str) -> Flow[None]:
+def save_to_openbao(server: BaseOperations, key_store: BaseOperations, path: str, note: str) -> Flow[None]:
     """Make a checkpoint the latest version of an entry of OpenBao, which keeps those before it.
 
     Args:
-        keeper: the store that has the log's key; it keeps the path too, for later checks.
+        key_store: the store that has the log's key; it keeps the path too, for later checks.
         path: in the engine, as ``bao kv get`` names it.
 
     Raises:
@@ -65,8 +65,8 @@ def save_to_openbao(server: BaseOperations, keeper: BaseOperations, path: str, n
     if ref is None:
         raise ArgumentValueError(f"invalid OpenBao path: {path}")
     origin = note.partition("\n")[0]
-    earlier = yield from server.get(ref)
-    if earlier is not None and earlier.reveal().partition("\n")[0] != origin:
+    existing = yield from server.get(ref)
+    if existing is not None and existing.reveal().partition("\n")[0] != origin:
         raise server.error(
             ConflictError,
             "this path already holds something other than a checkpoint of this log",
@@ -74,16 +74,16 @@ def save_to_openbao(server: BaseOperations, keeper: BaseOperations, path: str, n
             hint="choose a different path",
         )
     yield from server.set(ref, Secret(note))
-    yield from keeper.internally("the audit log").set(_openbao_path_ref(origin.rpartition("/")[2]), Secret(path))
+    yield from key_store.internally("the audit log").set(_openbao_path_ref(origin.rpartition("/")[2]), Secret(path))
 
 
-def find_openbao_path(keeper: BaseOperations, log: str) -> Flow[str | None]:
+def find_openbao_path(key_store: BaseOperations, log: str) -> Flow[str | None]:
     """The path of a log's checkpoints in OpenBao; ``None`` if it has none.
 
     Raises:
         StoreError: the store that has the log's key cannot be read.
     """
-    found = yield from keeper.get(_openbao_path_ref(log))
+    found = yield from key_store.get(_openbao_path_ref(log))
     return None if found is None else found.reveal()
 
 
@@ -130,16 +130,14 @@ def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
     return answer
 
 
-def _git(directory: str, *words: str, given: bytes | None = None) -> Flow[str]:
-    finished = yield from _run(directory, *words, given=given)
-    if finished.status:
-        raise PlatformError(
-            f"{directory}: git failed: {finished.complaint or 'no error message'}", native=finished.status
-        )
-    return finished.output.decode().strip()
+def _git(directory: str, *arguments: str, given: bytes | None = None) -> Flow[str]:
+    result = yield from _run(directory, *arguments, stdin_data=given)
+    if result.status:
+        raise PlatformError(f"{directory}: git failed: {result.complaint or 'no error message'}", native=result.status)
+    return result.output.decode().strip()
 
 
-def _run(directory: str, *words: str, given: bytes | None = None) -> Flow[ProcessResult]:
-    command = git(*words)._replace(directory=directory)
-    finished: ProcessResult = yield RunProcess(command, Deadline(_TIMEOUT), given=given)
-    return finished
+def _run(directory: str, *arguments: str, stdin_data: bytes | None = None) -> Flow[ProcessResult]:
+    command = git(*arguments)._replace(directory=directory)
+    result: ProcessResult = yield RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin_data)
+    return result

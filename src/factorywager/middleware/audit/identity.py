@@ -25,10 +25,10 @@ _CI: Final = ("GITHUB_REPOSITORY", "GITHUB_RUN_ID", "GITHUB_ACTOR", "CI_PROJECT_
 
 def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:
     """The known facts about this process; unknown ones are left out."""
-    me = os.getpid()
-    process = _process(me)
-    found: dict[str, Any] = {
-        "pid": me,
+    pid = os.getpid()
+    process = _process(pid)
+    facts: dict[str, Any] = {
+        "pid": pid,
         "started": process and process.started,
         "program": sys.argv[0] if sys.argv else None,
         "python": sys.executable,
@@ -37,10 +37,10 @@ def describe_process(environment: Mapping[str, str] = os.environ) -> dict[str, A
         "login": _login(),
         "terminal": _terminal(),
         "ssh": environment.get("SSH_CONNECTION", "").partition(" ")[0],
-        "in": [place.name for place in detect_host_environments()],
+        "in": [host.name for host in detect_host_environments()],
         "ci": {name: environment[name] for name in _CI if environment.get(name)},
     }
-    return {name: value for name, value in found.items() if value not in (None, "", [], {})}
+    return {name: value for name, value in facts.items() if value not in (None, "", [], {})}
 
 
 def _parents(process: ProcStat | None) -> list[str]:
@@ -48,18 +48,18 @@ def _parents(process: ProcStat | None) -> list[str]:
     names: list[str] = []
     while process is not None and process.parent > 0 and len(names) < _MAX_PARENTS:
         leader = process.session
-        number = process.parent
-        process = _process(number)
+        pid = process.parent
+        process = _process(pid)
         if process is not None:
             names.append(process.name)
-        if number == leader:
+        if pid == leader:
             break
     return names
 
 
-def _process(number: int) -> ProcStat | None:
+def _process(pid: int) -> ProcStat | None:
     try:
-        return read_proc_stat(number)
+        return read_proc_stat(pid)
     except OSError:
         return None
 

@@ -176,10 +176,10 @@ class AuditLog:
             while writer is None:
                 if deadline.passed:
                     self._backoff_until = monotonic() + _BACKOFF_SECONDS
-                    where = "check Task Manager" if os.name == "nt" else "`ps` shows state T"
+                    how = "check Task Manager" if os.name == "nt" else "`ps` shows state T"
                     raise DeadlineError(
                         "timed out waiting for another process to unlock the audit log",
-                        hint=f"look for a suspended process ({where}), and resume or kill it",
+                        hint=f"look for a suspended process ({how}), and resume or kill it",
                         store=STORE,
                     )
                 yield Pause(_PAUSE)

@@ -45,14 +45,14 @@ def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegment
     """
     old: list[Segment] = []
     tree = read_pruned_tree(directory)
-    written = list_segments(directory)[-1:]
+    active = list_segments(directory)[-1:]
     now = time() * 1e6
     for segment, checked in check_segments(directory, seed):
         if checked.place.step.number > tree.size:  # otherwise a killed prune left it behind
             times = [peek_time(line) for line in checked.whole]
             # a clock that was wrong for a while does not decide about the other records
             is_old = any(each < before * 1e6 for each in times)
-            if segment in written or not is_old or any(before * 1e6 <= each <= now for each in times):
+            if segment in active or not is_old or any(before * 1e6 <= each <= now for each in times):
                 break
             tree.add(checked.whole)
         old.append(segment)

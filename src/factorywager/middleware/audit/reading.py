@@ -55,11 +55,11 @@ class LogReader:
         Raises:
             StoreError: the log cannot be read.
         """
-        parts = list_segments(self._directory)
-        times = (read_times(part.data().split(b"\n")) for part in parts)
+        segments = list_segments(self._directory)
+        times = (read_times(segment.data().split(b"\n")) for segment in segments)
         first, line = find_window(times, since) if since else (0, 0)
-        for at in range(len(parts) - 1, first - 1, -1):
-            yield from self._read(parts[at].data(), line if at == first else 0)
+        for at in range(len(segments) - 1, first - 1, -1):
+            yield from self._read(segments[at].data(), line if at == first else 0)
 
     def since(self, number: int) -> Iterator[AuditEntry]:
         """Every record from this number on, in order.
@@ -84,14 +84,14 @@ class LogReader:
     def _read(self, data: bytes, start: int = 0) -> Iterator[AuditEntry]:
         """The records of one segment from this line on, the latest first."""
         lines = data.split(b"\n")
-        begins = find_segment_start(data, self._first) or RecordPosition(self._first, NO_CODE)
-        keys, processes = LineKeys(begins.step), read_processes(lines)
+        segment_start = find_segment_start(data, self._first) or RecordPosition(self._first, NO_CODE)
+        keys, processes = LineKeys(segment_start.step), read_processes(lines)
         for at in range(len(lines) - 1, start - 1, -1):
             line, step = lines[at], keys.find_step(lines[at])
             record = decode_record(line, step)
             if record is not None:
-                before = lines[at - 1][CODE] if at else begins.before
-                trusted = step is not None and verify_lines([line], 0, step, before)[0] == 1
+                previous_mac = lines[at - 1][CODE] if at else segment_start.before
+                trusted = step is not None and verify_lines([line], 0, step, previous_mac)[0] == 1
                 yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
 
 
@@ -176,14 +176,14 @@ def find_window(times: Iterable[Sequence[int]], since: float) -> tuple[int, int]
         times: of each segment, as `read_times` returns them.
         since: seconds since 1970.
     """
-    clock, found = TimeCutoff(since), (0, 0)
+    cutoff, found = TimeCutoff(since), (0, 0)
     for at, moments in enumerate(times):
         lines: Iterable[tuple[int, int]] = enumerate(moments, 1)
-        if moments and clock.is_past(latest := max(moments)):  # only the last line with that time can matter
+        if moments and cutoff.is_past(latest := max(moments)):  # only the last line with that time can matter
             lines = [(len(moments) - moments[::-1].index(latest), latest)]
         for number, moment in lines:
-            if moment and clock.is_before(moment):
+            if moment and cutoff.is_before(moment):
                 found = (at, number)
-            if clock.has_passed:
+            if cutoff.has_passed:
                 return found
     return found

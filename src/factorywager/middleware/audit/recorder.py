@@ -63,24 +63,26 @@ class AuditRecorder:
         """
         required = self._demanded or bool(self.log.switches & REQUIRED)
         writes = operation.verb.writes
-        begun = perf_counter()
+        started = perf_counter()
         if required and writes:
             yield from self._record(operation, operation.names, context, _BEGUN, None, or_refuse=True)
         names = operation.names
         try:
             result = yield from call_next()
         except BaseException as error:
-            seconds = perf_counter() - begun
+            seconds = perf_counter() - started
             if isinstance(error, Exception):
-                end = error.code if isinstance(error, FactoryWagerError) else Outcome.FAILED
-                yield from self._record(operation, names, context, end, seconds)
+                outcome = error.code if isinstance(error, FactoryWagerError) else Outcome.FAILED
+                yield from self._record(operation, names, context, outcome, seconds)
             else:  # canceled: the driver performs no more requests
                 self._record_canceled(operation, context, seconds)
             raise
-        seconds = perf_counter() - begun
-        end, names = get_outcome(operation, context, result), get_affected_names(operation, result)
+        seconds = perf_counter() - started
+        outcome, names = get_outcome(operation, context, result), get_affected_names(operation, result)
         try:
-            state = yield from self._record(operation, names, context, end, seconds, or_refuse=required and not writes)
+            state = yield from self._record(
+                operation, names, context, outcome, seconds, or_refuse=required and not writes
+            )
         except BaseException:
             _wipe(result)
             raise
@@ -100,7 +102,7 @@ class AuditRecorder:
         operation: Operation,
         names: tuple[str, ...],
         context: OperationContext,
-        end: str,
+        outcome: str,
         seconds: float | None,
         *,
         or_refuse: bool = False,
@@ -109,11 +111,11 @@ class AuditRecorder:
 
         Args:
             names: the entries that were meant, or found.
-            end: the outcome, or `_BEGUN`.
+            outcome: the outcome, or `_BEGUN`.
             or_refuse: raise if there is none.
         """
         try:
-            state = yield from self.log.write([self._draft(operation, names, context.store, end, seconds)])
+            state = yield from self.log.write([self._draft(operation, names, context.store, outcome, seconds)])
             if state is None and or_refuse:
                 raise UnrecordedError(
                     "an audit log is required, but audit logging was turned off", hint="run `fw audit on`"
@@ -149,19 +151,19 @@ class AuditRecorder:
         self._cached_reads.schedule()
 
     def _draft(
-        self, operation: Operation, names: tuple[str, ...], store: str, end: str, seconds: float | None
+        self, operation: Operation, names: tuple[str, ...], store: str, outcome: str, seconds: float | None
     ) -> RecordDraft:
         caller = operation.caller
         members = {
             "who": self.log.who,
             "store": store,
-            "end": end,
+            "end": outcome,
             "us": None if seconds is None else int(seconds * 1e6),
             "by": caller.command,
             "rehearsed": caller.rehearsing or None,
         }
-        of = {"service": operation.service, "names": names, "reason": caller.reason, "for": caller.purpose}
-        return draft_record(operation.verb.name, _drop_none(members), _drop_none(of))
+        subject = {"service": operation.service, "names": names, "reason": caller.reason, "for": caller.purpose}
+        return draft_record(operation.verb.name, _drop_none(members), _drop_none(subject))
 
 
 def _drop_none(members: Mapping[str, Any]) -> dict[str, Any]:

@@ -42,12 +42,12 @@ def find_unusual_events(events: Iterable[tuple[AuditEvent, bool]], since: float)
     programs: set[str] = set()
     uses: set[tuple[str, Ref]] = set()
     hours: Counter[int] = Counter()
-    clock, found = TimeCutoff(since), list[UnusualEvent]()
+    cutoff, found = TimeCutoff(since), list[UnusualEvent]()
     for event, trusted in events:
         program = str(event.who.get("program", ""))
         hour = datetime.fromtimestamp(event.record.time / 1e6).hour
         entries = {(program, ref) for ref in event.refs}
-        if clock.is_before(event.record.time):
+        if cutoff.is_before(event.record.time):
             found.clear()
         elif not trusted:
             found.append(UnusualEvent(Novelty.DAMAGED, event))

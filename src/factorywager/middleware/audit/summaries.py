@@ -54,10 +54,10 @@ def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = Tru
         StoreError: the log cannot be read.
     """
     files, start = SummaryFiles(directory, seed, is_writable=save), first_step(seed)
-    parts = list_segments(directory)
+    segments = list_segments(directory)
     if save:
-        remove_orphans(directory, parts)
-    summaries = [_summarize_segment(part, files, start) for part in parts]
+        remove_orphans(directory, segments)
+    summaries = [_summarize_segment(segment, files, start) for segment in segments]
     at, line = find_window((summary.times for summary in summaries), since)
     found = [summary.actions for summary in summaries[at:]]
     if line:
@@ -98,12 +98,12 @@ def _stamp_file(path: str) -> str:
     if sys.platform == "win32":  # st_ctime is the creation time there, and programs can set st_mtime
         return ""
     try:
-        found = os.lstat(path)
+        status = os.lstat(path)
     except OSError:  # reading it raises the reason
         return ""
-    if time_ns() - found.st_ctime_ns < _SETTLE_NANOSECONDS:
+    if time_ns() - status.st_ctime_ns < _SETTLE_NANOSECONDS:
         return ""
-    return f"{found.st_dev} {found.st_ino} {found.st_size} {found.st_mtime_ns} {found.st_ctime_ns}"
+    return f"{status.st_dev} {status.st_ino} {status.st_size} {status.st_mtime_ns} {status.st_ctime_ns}"
 
 
 def _hash_prefix(data: bytes, size: int) -> str:
@@ -112,8 +112,10 @@ def _hash_prefix(data: bytes, size: int) -> str:
 
 def _begin_summary(data: bytes, start: RatchetStep) -> SegmentSummary:
     """Return an empty summary for a segment."""
-    place = find_segment_start(data, start)
-    return SegmentSummary("", 0, _hash_prefix(data, 0), start if place is None else place.step, array("q"), {}, b"{}")
+    position = find_segment_start(data, start)
+    return SegmentSummary(
+        "", 0, _hash_prefix(data, 0), start if position is None else position.step, array("q"), {}, b"{}"
+    )
 
 
 def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: RatchetStep) -> SegmentSummary:
@@ -138,28 +140,28 @@ def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: Ratch
 
 
 def _group_records(
-    lines: list[bytes], before: SegmentSummary, programs: dict[str, str]
+    lines: list[bytes], summary: SegmentSummary, programs: dict[str, str]
 ) -> dict[AuditAction, list[tuple[int, int]]]:
     """The time and line of each record that refers to entries.
 
     Args:
-        before: of the lines in front of these.
+        summary: of the lines in front of these.
         programs: of each process; one without a description is added, so that a late description is noticed.
     """
-    keys = LineKeys(before.step)
+    keys = LineKeys(summary.step)
     found: dict[AuditAction, list[tuple[int, int]]] = {}
-    alike: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
-    for number, line in enumerate(lines, len(before.times)):
+    by_key: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
+    for number, line in enumerate(lines, len(summary.times)):
         record = None if b',"op":"who",' in line[:64] else decode_record(line, keys.find_step(line))
         if record is None or record.op in METADATA_OPS or not 0 < record.time < _MAX_TIME:
             continue
         members = record.members
         program = programs.setdefault(str(members.get("who")), "")
         key = repr((record.op, members.get("by", ""), program, members.get("of")))
-        if key not in alike:
+        if key not in by_key:
             action = _describe_record(record, program)
-            alike[key] = found.setdefault(action, []) if action.refs else []
-        alike[key].append((record.time, number))
+            by_key[key] = found.setdefault(action, []) if action.refs else []
+        by_key[key].append((record.time, number))
     return found
 
 

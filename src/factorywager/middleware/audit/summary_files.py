@@ -129,9 +129,9 @@ class SummaryFiles:
         return f"{self._directory}{os.sep}{segment.name[:8]}.summary"
 
 
-def remove_orphans(directory: str, parts: Sequence[Segment]) -> None:
+def remove_orphans(directory: str, segments: Sequence[Segment]) -> None:
     """Remove the summaries of all segments but these, if possible."""
-    numbers = {part.name[:8] for part in parts}
+    numbers = {segment.name[:8] for segment in segments}
     with suppress(OSError):
         for name in os.listdir(directory):
             if (found := _NAME.fullmatch(name)) and found[1] not in numbers:

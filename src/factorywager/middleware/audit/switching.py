@@ -144,8 +144,8 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
         NotFoundError: the log is not there, or its key is not in this store.
         UnavailableError: a later version wrote these records.
     """
-    parts = list_segments(path)
-    head = decode_record(parts[-1].data().partition(b"\n")[0], None) if parts else None
+    segments = list_segments(path)
+    head = decode_record(segments[-1].data().partition(b"\n")[0], None) if segments else None
     if head is None or head.op != "head":
         raise NotFoundError(
             f"cannot rebuild the audit log's state: no records found in {path}",
@@ -153,15 +153,15 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
         )
     get_log_format().check_version(head.members.get("format"))
     store = yield from operations.serving(operations.terms())
-    state = LogState(head.members["log"], first_step(bytes(SEED_BYTES)), NO_CODE, len(parts), 0, 0, 0, 0, store.name)
-    place = RecordPosition(first_step((yield from read_seed(operations, state))), NO_CODE)
-    for part in parts:
-        data = part.data()
-        checked = check_segment(data, place, head.number + _MAX_SEGMENT_RECORDS)
-        place = checked.place
+    state = LogState(head.members["log"], first_step(bytes(SEED_BYTES)), NO_CODE, len(segments), 0, 0, 0, 0, store.name)
+    position = RecordPosition(first_step((yield from read_seed(operations, state))), NO_CODE)
+    for segment in segments:
+        data = segment.data()
+        checked = check_segment(data, position, head.number + _MAX_SEGMENT_RECORDS)
+        position = checked.place
     last = checked.whole[-1] if checked.whole else b""
     size = data.rfind(last) + len(last) + 1
-    return state._replace(step=place.step, before=place.before, segment=int(parts[-1].name[:8]), size=size)
+    return state._replace(step=position.step, before=position.before, segment=int(segments[-1].name[:8]), size=size)
 
 
 def read_seed(operations: BaseOperations, state: LogState) -> Flow[bytes]:

@@ -42,9 +42,9 @@ class IntactSegment(NamedTuple):
     end: int
     last: str
 
-    def begins_at(self, place: RecordPosition) -> bool:
+    def begins_at(self, position: RecordPosition) -> bool:
         """Whether it begins there."""
-        return (self.first, self.before.encode()) == (place.step.number, place.before)
+        return (self.first, self.before.encode()) == (position.step.number, position.before)
 
 
 class VerifiedSegments:
@@ -64,37 +64,41 @@ class VerifiedSegments:
         self,
         name: str,
         data: bytes,
-        unpack: Callable[[bytes], bytes] | None,
-        place: RecordPosition,
+        decompress: Callable[[bytes], bytes] | None,
+        position: RecordPosition,
         limit: Callable[[], int],
     ) -> CheckedSegment:
         """Check a segment, and remember it if it is intact.
 
         Args:
             data: the bytes of its file.
-            unpack: decompresses them; ``None`` if they are not compressed.
-            place: where the segment before it ends.
+            decompress: decompresses them; ``None`` if they are not compressed.
+            position: where the segment before it ends.
             limit: see `checking.check_segment`.
         """
 
         def check_all() -> CheckedSegment:
-            return check_segment(_lines(data, unpack), place, limit())
+            return check_segment(_lines(data, decompress), position, limit())
 
-        whole, known = self._known.get(name), None
-        if whole is None or not _is_unchanged(whole, data, place):
+        intact, known = self._known.get(name), None
+        if intact is None or not _is_unchanged(intact, data, position):
             checked = check_all()
         else:
-            known = SegmentLines(lambda: _lines(data[: whole.size], unpack), whole.end - whole.first)
+            known = SegmentLines(lambda: _lines(data[: intact.size], decompress), intact.end - intact.first)
             checked = check_segment(
-                data[whole.size :], RecordPosition(advance_to(place.step, whole.end), whole.last.encode()), limit()
+                data[intact.size :],
+                RecordPosition(advance_to(position.step, intact.end), intact.last.encode()),
+                limit(),
             )
             if checked.damages or checked.notable:  # whose places are counted from the segment's beginning
                 checked = check_all()
             else:
                 checked = checked._replace(whole=[*known, *checked.whole] if checked.whole else known)
         if not checked.damages and not checked.notable:
-            same = whole is not None and checked.whole is known
-            self._found[name] = whole if whole is not None and same else summarize_intact(data, place, checked.place)
+            same = intact is not None and checked.whole is known
+            self._found[name] = (
+                intact if intact is not None and same else summarize_intact(data, position, checked.place)
+            )
         return checked
 
     def knows(self, name: str) -> bool:
@@ -102,16 +106,16 @@ class VerifiedSegments:
         return name in self._known
 
     def add_verified(
-        self, name: str, whole: IntactSegment, place: RecordPosition, read: Callable[[], bytes]
+        self, name: str, intact: IntactSegment, position: RecordPosition, read: Callable[[], bytes]
     ) -> CheckedSegment:
         """Remember a segment that another process has just found intact, and return its check result.
 
         Args:
             read: returns its lines.
         """
-        self._found[name] = whole
-        end = RecordPosition(advance_to(place.step, whole.end), whole.last.encode())
-        return CheckedSegment(end, SegmentLines(read, whole.end - whole.first), [], {})
+        self._found[name] = intact
+        end = RecordPosition(advance_to(position.step, intact.end), intact.last.encode())
+        return CheckedSegment(end, SegmentLines(read, intact.end - intact.first), [], {})
 
     def save(self) -> None:
         """Keep the results of this check, if possible."""
@@ -142,19 +146,19 @@ class VerifiedSegments:
         return blake2b(text, key=self._key, digest_size=32).hexdigest().encode()
 
 
-def summarize_intact(data: bytes, place: RecordPosition, end: RecordPosition) -> IntactSegment:
+def summarize_intact(data: bytes, position: RecordPosition, end: RecordPosition) -> IntactSegment:
     """Summarize a segment that is intact between two positions."""
-    first, last = place.step.number, end.step.number
-    return IntactSegment(len(data), _hash(data), first, place.before.decode(), last, end.before.decode())
+    first, last = position.step.number, end.step.number
+    return IntactSegment(len(data), _hash(data), first, position.before.decode(), last, end.before.decode())
 
 
-def _is_unchanged(whole: IntactSegment, data: bytes, place: RecordPosition) -> bool:
+def _is_unchanged(intact: IntactSegment, data: bytes, position: RecordPosition) -> bool:
     """Whether a segment at this position still begins with the bytes that were found intact."""
-    return whole.begins_at(place) and whole.size <= len(data) and whole.sum == _hash(data[: whole.size])
+    return intact.begins_at(position) and intact.size <= len(data) and intact.sum == _hash(data[: intact.size])
 
 
-def _lines(data: bytes, unpack: Callable[[bytes], bytes] | None) -> bytes:
-    return data if unpack is None else unpack(data)
+def _lines(data: bytes, decompress: Callable[[bytes], bytes] | None) -> bytes:
+    return data if decompress is None else decompress(data)
 
 
 def _hash(data: bytes) -> str:

@@ -103,22 +103,22 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
         StoreError: the store, or the log, cannot be read.
     """
     seed = yield from read_seed(operations, state)
-    unasked: dict[str, str] = {}
+    unavailable: dict[str, str] = {}
     witnesses = [AnchorWitness("the log's state", LogAnchor(state.step.number, state.before, 0))]
-    for by, asked in (
+    for by, read_anchor in (
         ("the kernel", _read_kernel_anchor(state.log)),
         (state.store, anchors.read_from_store(operations, state.log)),
     ):
         try:
-            anchor = yield from asked
+            anchor = yield from read_anchor
         except StoreError as error:
-            unasked[by] = error.message
+            unavailable[by] = error.message
         else:
             if anchor is None:
-                unasked[by] = "it has no checkpoint of this log yet"
+                unavailable[by] = "it has no checkpoint of this log yet"
             else:
                 witnesses.append(AnchorWitness(by, anchor))
-    return _verify_segments(directory, seed, witnesses)._replace(unasked=unasked)
+    return _verify_segments(directory, seed, witnesses)._replace(unasked=unavailable)
 
 
 def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
@@ -136,7 +136,7 @@ def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]
     accepted: dict[int, LogRecord] = {}
     faults: list[LogFault] = []
     notes: list[LogRecord] = []
-    codes = {0: NO_CODE}
+    macs = {0: NO_CODE}
     for segment, checked in check_segments(directory, seed):
         records += len(checked.whole)
         end = checked.place.step.number
@@ -150,22 +150,28 @@ def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]
             if damage.missing or damage.line + damage.lines not in checked.notable  # else a killed writer's
         ]
         for _, (number, *_) in witnesses:
-            if number not in codes and (code := _find_mac_before(checked, number)) is not None:
-                codes[number] = code
+            if number not in macs and (mac := _find_mac_before(checked, number)) is not None:
+                macs[number] = mac
     pruned = max((int(note.members["to"]) for note in notes if note.op == "pruned"), default=0)
     # a prune may be under way, or was killed: then not all of those are gone yet
     faults = [fault for fault in faults if not (fault.missing and fault.first + fault.missing <= pruned)]
     for note in notes:
         if note.op == "replaced":
             faults.append(_make_mismatch_fault(note.members["by"], note.number, note.members["records"]))
-    for by, (number, code, _) in witnesses:
-        if codes.get(number) != code and number > pruned:
+    for by, (number, mac, _) in witnesses:
+        if macs.get(number) != mac and number > pruned:
             faults.append(_make_mismatch_fault(by, end, number))
     known = {tuple(each) for note in accepted.values() for each in note.members["faults"]}
-    left = [fault for fault in faults if _normalize_fault(fault) not in known]
-    best = max(witnesses[1:], key=lambda one: one.anchor.number, default=None)
+    unaccepted = [fault for fault in faults if _normalize_fault(fault) not in known]
+    best = max(witnesses[1:], key=lambda witness: witness.anchor.number, default=None)
     return LogVerdict(
-        records, end, left, None if left else best, {}, notes, [fault for fault in faults if fault not in left]
+        records,
+        end,
+        unaccepted,
+        None if unaccepted else best,
+        {},
+        notes,
+        [fault for fault in faults if fault not in unaccepted],
     )
 
 

@@ -41,24 +41,26 @@ def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, Check
         return 0 if state is None else state.step.number
 
     start, checks = first_step(seed), VerifiedSegments(directory, seed)
-    parts = list_segments(directory)
-    new = [part for part in parts if not checks.knows(part.name)]
-    found = _check_in_parallel(new, start, limit()) if sum(part.size for part in new) > _PARALLEL_THRESHOLD else {}
-    place = RecordPosition(start, NO_CODE)
-    for part in parts:
-        whole = found.get(part.name)
-        if whole is not None and whole.begins_at(place):
-            checked = checks.add_verified(part.name, whole, place, part.data)
+    segments = list_segments(directory)
+    new = [segment for segment in segments if not checks.knows(segment.name)]
+    found = (
+        _check_in_parallel(new, start, limit()) if sum(segment.size for segment in new) > _PARALLEL_THRESHOLD else {}
+    )
+    position = RecordPosition(start, NO_CODE)
+    for segment in segments:
+        intact = found.get(segment.name)
+        if intact is not None and intact.begins_at(position):
+            checked = checks.add_verified(segment.name, intact, position, segment.data)
         else:
             checked = checks.check(
-                part.name, part.raw(), decompress_segment if part.is_compressed else None, place, limit
+                segment.name, segment.raw(), decompress_segment if segment.is_compressed else None, position, limit
             )
-        yield part, checked
-        place = checked.place
+        yield segment, checked
+        position = checked.place
     checks.save()
 
 
-def _check_in_parallel(parts: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, IntactSegment]:
+def _check_in_parallel(segments: Sequence[Segment], start: RatchetStep, limit: int) -> Mapping[str, IntactSegment]:
     """Return the intact segments, with each core checking a share of them.
 
     The share of a process that was killed is missing, and is checked afterwards.
@@ -66,23 +68,23 @@ def _check_in_parallel(parts: Sequence[Segment], start: RatchetStep, limit: int)
     cores = 1
     if sys.platform == "linux":  # elsewhere a fork is not safe, or not there
         cores = len(os.sched_getaffinity(0))
-    count = min(cores, len(parts))
+    count = min(cores, len(segments))
     if count < 2:
         return {}
-    shares = [parts[len(parts) * at // count : len(parts) * (at + 1) // count] for at in range(count)]
-    helpers: list[_CheckWorker] = []
+    shares = [segments[len(segments) * at // count : len(segments) * (at + 1) // count] for at in range(count)]
+    workers: list[_CheckWorker] = []
     try:
         for share in shares[1:]:
-            helpers.append(_CheckWorker(share, start, limit))
+            workers.append(_CheckWorker(share, start, limit))
         found = _check(shares[0], start, limit)
-        for helper in helpers:
-            found.update(helper.found())
+        for worker in workers:
+            found.update(worker.found())
         return found
     except OSError:  # the system allows no further process
         return {}
     finally:
-        for helper in helpers:
-            helper.end()
+        for worker in workers:
+            worker.end()
 
 
 class _CheckWorker:
@@ -118,7 +120,7 @@ class _CheckWorker:
         os.waitpid(self._pid, 0)
 
 
-def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, IntactSegment]:
+def _check(segments: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str, IntactSegment]:
     """Return those segments that are intact, assuming that they begin where they claim to.
 
     Args:
@@ -126,14 +128,14 @@ def _check(parts: Sequence[Segment], step: RatchetStep, limit: int) -> dict[str,
         limit: no record has this number yet.
     """
     found = {}
-    for part in parts:
-        raw = part.raw()
-        data = decompress_segment(raw) if part.is_compressed else raw
+    for segment in segments:
+        raw = segment.raw()
+        data = decompress_segment(raw) if segment.is_compressed else raw
         number = peek_number(data)
-        place = find_segment_start(data, step) if number is not None and step.number <= number < limit else None
-        if place is not None:
-            checked = check_segment(data, place, limit)
+        position = find_segment_start(data, step) if number is not None and step.number <= number < limit else None
+        if position is not None:
+            checked = check_segment(data, position, limit)
             step = checked.place.step
             if not checked.damages and not checked.notable:
-                found[part.name] = summarize_intact(raw, place, checked.place)
+                found[segment.name] = summarize_intact(raw, position, checked.place)
     return found

@@ -172,12 +172,12 @@ class LogWriter:
         else:
             rest = file.read(size - state.size, state.size)
             *lines, end = rest.split(b"\n")
-            good, step, before = verify_lines(lines, 0, state.step, state.before)
-            state = state._replace(step=step, before=before)
+            good, step, previous_mac = verify_lines(lines, 0, state.step, state.before)
+            state = state._replace(step=step, before=previous_mac)
             rest = b"\n".join([*lines[good:], end])
             if rest:
                 text = b"\n" * (not rest.endswith(b"\n"))
-                notes = [draft_record("torn", {"bytes": len(rest) + len(text), "after": before.decode()})]
+                notes = [draft_record("torn", {"bytes": len(rest) + len(text), "after": previous_mac.decode()})]
         return self._put(state._replace(size=size), notes, text)
 
     def _put(self, state: LogState, drafts: Sequence[RecordDraft], text: bytes = b"") -> LogState:
@@ -187,16 +187,16 @@ class LogWriter:
             text: comes before them.
         """
         assert self._segment is not None
-        log, step, before, segment, size, anchored, anchored_at, switches, store = state
+        log, step, previous_mac, segment, size, anchored, anchored_at, switches, store = state
         time, clear = time_ns() // 1000, switches & CLEAR_NAMES != 0
         for draft in drafts:
-            encoded = encode_record(draft, step, before, time, clear=clear)
-            before = encoded[CODE]
+            encoded = encode_record(draft, step, previous_mac, time, clear=clear)
+            previous_mac = encoded[CODE]
             step = next_step(step)
             text += encoded + b"\n"
         self._segment.write(text, size)
         size += len(text)
-        state = LogState(log, step, before, segment, size, anchored, anchored_at, switches, store)
+        state = LogState(log, step, previous_mac, segment, size, anchored, anchored_at, switches, store)
         self._state.write(encode(state), 0)
         self._last = state
         return state

@@ -71,12 +71,12 @@ class HistoryMiddleware:
         return first is not None and (verb not in _READING or first <= time())
 
     def _wrap_store(self, store: Store) -> HistoryStore:
-        archived = self._archived.get(store)
-        if archived is None:
+        wrapped = self._archived.get(store)
+        if wrapped is None:
             from .store import HistoryStore
 
-            archived = self._archived.setdefault(store, HistoryStore(store, keeping=self.keeping))
-        return archived
+            wrapped = self._archived.setdefault(store, HistoryStore(store, keeping=self.keeping))
+        return wrapped
 
 
 def dates_file(store: str) -> str:

@@ -86,7 +86,7 @@ class HistoryArchive:
         """Return the previous versions of an entry."""
         from ...model import Version
 
-        def look(entries: VaultEntries) -> VersionHistory:
+        def read(entries: VaultEntries) -> VersionHistory:
             versions = [
                 Version(number, written if written and written.timestamp() else None, False)
                 for number, written, _ in entries.versions(ref)
@@ -94,7 +94,7 @@ class HistoryArchive:
             replaced = entries.modified(ref)
             return VersionHistory(versions, entries.get(ref), from_microseconds(replaced) if replaced else None)
 
-        return self._read(look, terms, VersionHistory((), None, None))
+        return self._read(read, terms, VersionHistory((), None, None))
 
     def get(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         """Return one previous version."""
@@ -131,14 +131,14 @@ class HistoryArchive:
     def read_expiries(self, terms: Terms) -> Flow[dict[Ref, ExpiryRecord]]:
         """The expiry dates that are known."""
 
-        def look(entries: VaultEntries) -> dict[Ref, ExpiryRecord]:
+        def read(entries: VaultEntries) -> dict[Ref, ExpiryRecord]:
             return {
                 _decode_ref(info.name): ExpiryRecord(info.expires, info.modified)
                 for info in entries.list(HISTORY)
                 if info.expires is not None and info.modified is not None
             }
 
-        return self._read(look, terms, {})
+        return self._read(read, terms, {})
 
     def set_expiry(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Give these entries an expiry date, or take it from them."""
@@ -157,7 +157,7 @@ class HistoryArchive:
     def read_backdates(self, terms: Terms) -> Flow[dict[Ref, Backdate]]:
         """The original dates of restored values."""
 
-        def look(entries: VaultEntries) -> dict[Ref, Backdate]:
+        def read(entries: VaultEntries) -> dict[Ref, Backdate]:
             since = {info.name: info.modified for info in entries.list(HISTORY) if info.name.startswith(_WRITTEN)}
             return {
                 _decode_ref(name.removeprefix(_WRITTEN)): Backdate(datetime.fromisoformat(value.reveal()), restored)
@@ -165,7 +165,7 @@ class HistoryArchive:
                 if (restored := since[name]) is not None
             }
 
-        return self._read(look, terms, {})
+        return self._read(read, terms, {})
 
     def backdate(self, service: str, names: Sequence[str], written: datetime | None, terms: Terms) -> Flow[None]:
         """Record when the present values of these entries were first written; ``None``: when the store says."""
@@ -227,8 +227,8 @@ class HistoryArchive:
             discard(path)
 
 
-def _add(entries: VaultEntries, ref: Ref, former: Sequence[Former]) -> None:
-    for value, written in former:
+def _add(entries: VaultEntries, ref: Ref, previous: Sequence[Former]) -> None:
+    for value, written in previous:
         date = int(written.timestamp() * 1_000_000) if written else 0
         entries.set(ref, value, None, written=date, kept=VERSIONS_KEPT - 1)
 

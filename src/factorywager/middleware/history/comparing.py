@@ -37,14 +37,14 @@ class ValuePart(NamedTuple):
         return "removed" if self.other is None else "changed"
 
 
-def compare(one: Secret, other: Secret, prints: Fingerprints) -> list[ValuePart]:
+def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[ValuePart]:
     """The parts of two values, which are wiped; the whole, too, if they differ in nothing that is a part.
 
     .. versionadded:: 1.4
     """
     with one.lease() as first, other.lease() as second:
-        for parts_of in (_split_json, _split_url):
-            left, right = parts_of(bytes(first)), parts_of(bytes(second))
+        for split in (_split_json, _split_url):
+            left, right = split(bytes(first)), split(bytes(second))
             if left and right:
                 break
         else:
@@ -53,7 +53,7 @@ def compare(one: Secret, other: Secret, prints: Fingerprints) -> list[ValuePart]
             left, right = {WHOLE: bytes(first), **left}, {WHOLE: bytes(second), **right}
 
     def fingerprint(parts: Mapping[str, bytes], name: str) -> str | None:
-        return prints.of("value", parts[name]) if name in parts else None
+        return fingerprints.of("value", parts[name]) if name in parts else None
 
     return [
         ValuePart(name, fingerprint(left, name), fingerprint(right, name)) for name in dict.fromkeys([*left, *right])
@@ -69,13 +69,13 @@ def _split_json(value: bytes) -> dict[str, bytes]:
     except (ValueError, RecursionError):
         return {}
     found: dict[str, bytes] = {}
-    left = [("", document)] if isinstance(document, (dict, list)) else []
-    while left:
-        pointer, part = left.pop()
+    pending = [("", document)] if isinstance(document, (dict, list)) else []
+    while pending:
+        pointer, part = pending.pop()
         if part and isinstance(part, (dict, list)):
             members = part.items() if isinstance(part, dict) else enumerate(part)
             steps = [(str(key).replace("~", "~0").replace("/", "~1"), member) for key, member in members]
-            left += [(f"{pointer}/{step}", member) for step, member in reversed(steps)]
+            pending += [(f"{pointer}/{step}", member) for step, member in reversed(steps)]
         else:
             text = part if isinstance(part, str) else json.dumps(part)
             found[pointer or "/"] = text.encode("utf-8", "surrogatepass")

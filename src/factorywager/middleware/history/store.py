@@ -61,9 +61,11 @@ class HistoryStore:
         self._store = store
         self._keeping = keeping
         # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
-        own = vars(self)
-        own.update({trait: getattr(store, trait) for trait in _FORWARDED_ATTRIBUTES if hasattr(store, trait)})
-        for ability, method in (
+        attributes = vars(self)
+        attributes.update(
+            {attribute: getattr(store, attribute) for attribute in _FORWARDED_ATTRIBUTES if hasattr(store, attribute)}
+        )
+        for capability, method in (
             ("list", self._list),
             ("list_matching", self._list_matching),
             ("get_many", self._get_many),
@@ -71,8 +73,8 @@ class HistoryStore:
             ("set_each", self._set_each),
             ("delete_many", self._delete_many),
         ):
-            if hasattr(store, ability):
-                own[ability] = method
+            if hasattr(store, capability):
+                attributes[capability] = method
 
     @property
     def name(self) -> str:
@@ -144,8 +146,8 @@ class HistoryStore:
         """The versions, the oldest first; none of them is the current one if another program has deleted the entry."""
         from ...model import Version
 
-        past = yield from self._archive.read_history(ref, terms)
-        found = list(past.versions)
+        history = yield from self._archive.read_history(ref, terms)
+        found = list(history.versions)
         try:
             value = yield from self._store.get(ref, terms)
             if value is None:
@@ -153,22 +155,22 @@ class HistoryStore:
             info = yield from self._info(ref, terms)
             if found and found[0].written is None and info is not None:
                 found[0] = found[0]._replace(written=info.created)  # the first value is older than the history
-            if value == past.latest:  # it was to be replaced, and was not
+            if value == history.latest:  # it was to be replaced, and was not
                 last = found.pop()
                 found.append(last._replace(current=True))
             else:
-                written = (info and info.modified) or past.replaced
+                written = (info and info.modified) or history.replaced
                 found.append(Version(found[-1].number + 1 if found else 1, written, True))
             value.wipe()
         finally:
-            if past.latest is not None:
-                past.latest.wipe()
+            if history.latest is not None:
+                history.latest.wipe()
         return found
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
-        former = yield from self._archive.get(ref, number, terms)
-        if former is not None:
-            return former
+        previous = yield from self._archive.get(ref, number, terms)
+        if previous is not None:
+            return previous
         versions = yield from self.versions(ref, terms)
         if any(version.current and version.number == number for version in versions):
             return (yield from self._store.get(ref, terms))
@@ -227,17 +229,17 @@ class HistoryStore:
         """Keep the values that these replace, unless they are the same."""
         if is_reserved(service):
             return
-        former = yield from self._read_current(service, list(values), terms)
-        other: dict[str, Secret] = {}
+        current = yield from self._read_current(service, list(values), terms)
+        changed: dict[str, Secret] = {}
         try:
-            other = {name: value for name, value in former.items() if value != values[name]}
-            if other:
-                yield from self._archive.keep(service, other, terms)
+            changed = {name: value for name, value in current.items() if value != values[name]}
+            if changed:
+                yield from self._archive.keep(service, changed, terms)
         except (StoreError, ImportError, OSError) as error:
-            what = Ref(service, next(iter(other))) if len(other) == 1 else f"{len(other)} secrets in {service}"
-            warn(f"could not save the previous version of {what}: {understood(error)}", HistoryWarning)
+            subject = Ref(service, next(iter(changed))) if len(changed) == 1 else f"{len(changed)} secrets in {service}"
+            warn(f"could not save the previous version of {subject}: {understood(error)}", HistoryWarning)
         finally:
-            for value in former.values():
+            for value in current.values():
                 value.wipe()
 
     def _read_current(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Mapping[str, Secret]]:

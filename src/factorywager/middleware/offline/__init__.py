@@ -72,48 +72,48 @@ class OfflineMiddleware:
 
     def copy(self, store: Store, terms: Terms) -> OfflineCache | None:
         """Return a store's offline cache; ``None`` if the store is local or has no known address."""
-        where = store.where() if hasattr(store, "where") else None
-        if where is None:
+        address = store.where() if hasattr(store, "where") else None
+        if address is None:
             return None
-        found = self._copies.get((store.name, where))
-        if found is None:
+        cache = self._copies.get((store.name, address))
+        if cache is None:
             from .copies import OfflineCache
 
-            found = self._copies.setdefault(
-                (store.name, where), OfflineCache(store.name, where, self._open_keys(terms))
+            cache = self._copies.setdefault(
+                (store.name, address), OfflineCache(store.name, address, self._open_keys(terms))
             )
-        return found
+        return cache
 
     def _call_with_fallback(
         self, operation: Operation, service: str, context: OperationContext, call_next: CallNext
     ) -> Flow[Any]:
-        copy = self.copy((yield from context.choose()), context.terms)
-        if copy is None:
+        cache = self.copy((yield from context.choose()), context.terms)
+        if cache is None:
             return (yield from call_next())
         terms, reads = context.terms, operation.verb in _READING
-        if reads and self._serves and (left := terms.deadline.remaining()) is not None:
-            context.terms = terms._replace(deadline=Deadline(left / 2))  # the copy needs some time too
+        if reads and self._serves and (remaining := terms.deadline.remaining()) is not None:
+            context.terms = terms._replace(deadline=Deadline(remaining / 2))  # the copy needs some time too
         try:
             found = yield from call_next()
         except StoreError as error:
             if reads and self._serves and _is_unreachable(error):
                 cached = yield from self._try_cache(
-                    context, copy.read_fresh(service, operation.names, self.seconds, terms)
+                    context, cache.read_fresh(service, operation.names, self.seconds, terms)
                 )
                 if cached is not None:
                     return _serve_cached(operation, context, cached, error)
             elif isinstance(error, AccessDeniedError) and error.native is not None:
-                yield from self._try_cache(context, copy.forget(service, operation.names, terms))
+                yield from self._try_cache(context, cache.forget(service, operation.names, terms))
             elif _is_access_revoked(error):
-                yield from self._try_cache(context, copy.forget(None, (), terms))
+                yield from self._try_cache(context, cache.forget(None, (), terms))
             raise
         finally:
             context.terms = terms
         if not reads:
-            yield from self._try_cache(context, copy.forget(service, operation.names, terms))
+            yield from self._try_cache(context, cache.forget(service, operation.names, terms))
         elif self._serves:
             yield from self._try_cache(
-                context, copy.save(service, operation.names, _as_partial_values(operation, found), terms)
+                context, cache.save(service, operation.names, _as_partial_values(operation, found), terms)
             )
         return found
 

@@ -42,15 +42,15 @@ class OfflineCache:
 
     Args:
         store: the store's name.
-        where: the server's address, from the store's ``where()``.
+        address: the server's address, from the store's ``where()``.
         keys: the local store that keeps the vault's key; it is closed with the cache.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, store: str, where: str, keys: BaseOperations) -> None:
-        place = hashlib.sha256(where.encode()).hexdigest()[:16]
-        self.directory = records_home(RECORD_KIND, f"{store}-{place}")
+    def __init__(self, store: str, address: str, keys: BaseOperations) -> None:
+        digest = hashlib.sha256(address.encode()).hexdigest()[:16]
+        self.directory = records_home(RECORD_KIND, f"{store}-{digest}")
         self._keys = keys
         self._vault = RecordVault(
             self.directory, KeyStore(self._keys), "the offline cache", "values are fetched from the server again"
@@ -86,8 +86,8 @@ class OfflineCache:
 
         def read(entries: VaultEntries) -> CachedValues | None:
             refs = [Ref(service, name) for name in names]
-            asked = refs or [Ref(OFFLINE, service)]
-            since = min(entries.modified(ref) / 1e6 for ref in asked)
+            required = refs or [Ref(OFFLINE, service)]
+            since = min(entries.modified(ref) / 1e6 for ref in required)
             if not 0 <= _now() - since < seconds:
                 return None
             values = entries.get_many(service, names or None)
@@ -111,11 +111,11 @@ class OfflineCache:
     def read_stats(self, terms: Terms) -> Flow[tuple[int, float]]:
         """The number of entries, and the time when the last one was written."""
 
-        def look(entries: VaultEntries) -> tuple[int, float]:
+        def read(entries: VaultEntries) -> tuple[int, float]:
             dates = [info.modified.timestamp() for info in entries.list(None) if info.modified is not None]
             return len(dates), max(dates, default=0.0)
 
-        return self._vault.read(look, terms, (0, 0.0))
+        return self._vault.read(read, terms, (0, 0.0))
 
 
 def _drop(entries: VaultEntries, service: str | None, names: Sequence[str]) -> None:

@@ -30,20 +30,20 @@ if TYPE_CHECKING:
 
 
 def encrypt_values(
-    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], present: Mapping[str, Secret]
+    store: Store, terms: Terms, service: str, values: Mapping[str, Secret], existing: Mapping[str, Secret]
 ) -> Flow[dict[str, Secret]]:
     """Return the stored forms of values.
 
     Args:
-        present: the stored forms that they replace. An entry keeps its key, so that its passphrase stays the same.
+        existing: the stored forms that they replace. An entry keeps its key, so that its passphrase stays the same.
     """
     records = yield from read_records(store, terms)
     encrypted = {}
     for name, value in values.items():
         key_id = None
-        if name in present:
+        if name in existing:
             with suppress(CorruptError):  # a damaged value can be replaced
-                key_id = Envelope.parse(present[name]).key_id
+                key_id = Envelope.parse(existing[name]).key_id
         encrypted[name] = encrypt_value(records.find(key_id).public, Ref(service, name), value)
     return encrypted
 
@@ -94,9 +94,9 @@ def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, ref
         unlocker.failure = None
     if unlocker.failure is None:
         record = (yield from read_records(store, terms)).find(key_id)
-        named = yield from _add_announced(unlocker, store, terms, refs)
+        protected_refs = yield from _add_announced(unlocker, store, terms, refs)
         with pause_deadlines():
-            yield Work(partial(_ask_once, unlocker, record, named), Deadline(None))
+            yield Work(partial(_ask_once, unlocker, record, protected_refs), Deadline(None))
     if key_id in unlocker.keys:
         return unlocker.keys[key_id]
     failure = unlocker.failure
@@ -118,19 +118,19 @@ def _ask_once(unlocker: Unlocker, record: KeyRecord, refs: Sequence[Ref]) -> Non
 
 def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[list[Ref]]:
     """Return ``refs`` and the protected entries that the command has announced."""
-    named = dict.fromkeys(refs)
+    protected_refs = dict.fromkeys(refs)
     announced = [*unlocker.announced]
     for find in unlocker.finders:
         with suppress(FactoryWagerError, OSError):  # reported when the command gets there
             announced += find()
     for ref in dict.fromkeys(announced):
         with suppress(StoreError):  # reported when the command reads it
-            value = None if ref in named else (yield from store.get(ref, terms))
+            value = None if ref in protected_refs else (yield from store.get(ref, terms))
             if value is not None:
                 if is_protected(value):
-                    named[ref] = None
+                    protected_refs[ref] = None
                 value.wipe()
-    return list(named)
+    return list(protected_refs)
 
 
 def _make_locked_error(hint: str) -> LockedError:

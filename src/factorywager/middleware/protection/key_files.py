@@ -50,7 +50,7 @@ class KeyFile(NamedTuple):
     wrapped: bytes
 
 
-def wrap_to_key_file(key: bytes, path: str, person: UserPrompter, warn: Callable[[str], None]) -> KeyFile:
+def wrap_to_key_file(key: bytes, path: str, prompter: UserPrompter, warn: Callable[[str], None]) -> KeyFile:
     """Encrypt ``key`` to the first identity in a file, and prove that the identity opens it again.
 
     Args:
@@ -67,7 +67,7 @@ def wrap_to_key_file(key: bytes, path: str, person: UserPrompter, warn: Callable
             raise ArgumentValueError(f"{path} is not a regular file", hint="save the identity in a file that you keep")
     path = os.path.abspath(path)
     passphrases: list[bytes] = []
-    identity, *others = _read_key_file(path, person, warn, passphrases)
+    identity, *others = _read_key_file(path, prompter, warn, passphrases)
     if others:
         warn(f"{path} contains {1 + len(others)} keys; only the first one is used")
     if not isinstance(identity, PluginIdentity):
@@ -78,9 +78,9 @@ def wrap_to_key_file(key: bytes, path: str, person: UserPrompter, warn: Callable
         if not passphrases:
             warn(f"{path} has no passphrase, so any program that reads it can read your protected secrets")
         return KeyFile(path, "", wrapped)
-    plugin = AgePlugin(identity, person)
+    plugin = AgePlugin(identity, prompter)
     program = plugin.find_program()
-    wrapped = encrypt(key, [_choose_recipient(identity, plugin, person)])
+    wrapped = encrypt(key, [_choose_recipient(identity, plugin, prompter)])
     plugin.has_asked = False
     _open(wrapped, [plugin], path)
     if not plugin.has_asked and not passphrases:
@@ -91,7 +91,7 @@ def wrap_to_key_file(key: bytes, path: str, person: UserPrompter, warn: Callable
     return KeyFile(path, program, wrapped)
 
 
-def unwrap_with_key_file(way: KeyFile, person: UserPrompter) -> bytes:
+def unwrap_with_key_file(key_file: KeyFile, prompter: UserPrompter) -> bytes:
     """Return the key that `wrap_to_key_file` encrypted.
 
     Raises:
@@ -100,30 +100,32 @@ def unwrap_with_key_file(way: KeyFile, person: UserPrompter) -> bytes:
         LockedError, CanceledError, DeadlineError: see `UserPrompter`.
     """
     try:
-        found = _read_key_file(way.path, person, person.show_message, [])
+        identities = _read_key_file(key_file.path, prompter, prompter.show_message, [])
     except (NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError) as error:
         raise UnavailableError.for_now(error.message, hint="put the identity file back") from None
-    if any(isinstance(each, PluginIdentity) for each in found):
-        person.require_presence()
-        person.announce()  # a device may wait for a touch without any message
-    keys = [AgePlugin(each, person, way.plugin) if isinstance(each, PluginIdentity) else each for each in found]
-    return _open(way.wrapped, keys, way.path)
+    if any(isinstance(each, PluginIdentity) for each in identities):
+        prompter.require_presence()
+        prompter.announce()  # a device may wait for a touch without any message
+    keys = [
+        AgePlugin(each, prompter, key_file.plugin) if isinstance(each, PluginIdentity) else each for each in identities
+    ]
+    return _open(key_file.wrapped, keys, key_file.path)
 
 
 def _read_key_file(
-    path: str, person: UserPrompter, warn: Callable[[str], None], passphrases: list[bytes]
+    path: str, prompter: UserPrompter, warn: Callable[[str], None], passphrases: list[bytes]
 ) -> Sequence[PrivateKey | SshIdentity | PluginIdentity]:
     """Return the identities in a file. If one needs a passphrase, its forms are added to ``passphrases``."""
 
     @cache
     def ask() -> Sequence[bytes]:
-        passphrases.extend(reveal_forms(person.ask_secret(f"Passphrase for {path}")))
+        passphrases.extend(reveal_forms(prompter.ask_secret(f"Passphrase for {path}")))
         return passphrases
 
     return read_identities(read_user_file(path, _KIND, Deadline(_READ_TIMEOUT)).raw, path, ask, warn)
 
 
-def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, person: UserPrompter) -> Recipient:
+def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, prompter: UserPrompter) -> Recipient:
     """Prefer the public key in the file's comment: not every plugin can encrypt to an identity."""
     try:
         public = parse_recipient(identity.public)
@@ -133,7 +135,7 @@ def _choose_recipient(identity: PluginIdentity, plugin: AgePlugin, person: UserP
         return public
     if public.plugin == "tag":
         return TaggedKey(public.text)
-    return AgePlugin(public, person) if public.plugin == identity.plugin else plugin
+    return AgePlugin(public, prompter) if public.plugin == identity.plugin else plugin
 
 
 def _open(wrapped: bytes, keys: Sequence[PrivateKey | SshIdentity | AgePlugin], path: str) -> bytes:

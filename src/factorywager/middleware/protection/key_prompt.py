@@ -33,8 +33,8 @@ def prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> Private
         CanceledError, DeadlineError: the user did not answer.
     """
     try:
-        with UserPrompter(purpose, allowed=allowed, pinentry=record.pinentry) as person:
-            return _try_unlock_options(person, record)
+        with UserPrompter(purpose, allowed=allowed, pinentry=record.pinentry) as prompter:
+            return _try_unlock_options(prompter, record)
     except LockedError as error:
         raise InteractionNotAllowedError(error.message, hint=f"{error.message}; {error.hint}") from None
     except (AuthenticationError, UnavailableError) as error:
@@ -42,26 +42,26 @@ def prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> Private
         raise
 
 
-def _try_unlock_options(person: UserPrompter, record: KeyRecord) -> PrivateKey:
-    ways = [way for kind in (PLUGIN, IDENTITY, PASSPHRASE) for way in record.ways if way.kind == kind]
+def _try_unlock_options(prompter: UserPrompter, record: KeyRecord) -> PrivateKey:
+    options = [option for kind in (PLUGIN, IDENTITY, PASSPHRASE) for option in record.ways if option.kind == kind]
     failure: StoreError = UnavailableError.for_now("this version cannot unlock the key", hint="upgrade FactoryWager")
-    for number, way in enumerate(ways):
+    for number, option in enumerate(options):
         if number and not isinstance(failure, LockedError):
-            following = "Use your passphrase instead" if way.kind == PASSPHRASE else "Trying the next key"
-            person.show_message(f"{failure.message.rstrip('.')}. {following}.")
+            next_step = "Use your passphrase instead" if option.kind == PASSPHRASE else "Trying the next key"
+            prompter.show_message(f"{failure.message.rstrip('.')}. {next_step}.")
         try:
-            if way.kind == PASSPHRASE:
-                return person.ask_until_correct("Passphrase", partial(_try_passphrase, record, way))
+            if option.kind == PASSPHRASE:
+                return prompter.ask_until_correct("Passphrase", partial(_try_passphrase, record, option))
             from .key_files import KeyFile, unwrap_with_key_file
 
-            file = KeyFile(way.details.get("path", ""), way.details.get("plugin", ""), way.file)
-            return record.check_key(unwrap_with_key_file(file, person))
+            file = KeyFile(option.details.get("path", ""), option.details.get("plugin", ""), option.file)
+            return record.check_key(unwrap_with_key_file(file, prompter))
         except (AuthenticationError, LockedError, UnavailableError) as error:
             failure = error
     raise failure
 
 
-def _try_passphrase(record: KeyRecord, way: UnlockOption, answer: Secret) -> PrivateKey | None:
+def _try_passphrase(record: KeyRecord, option: UnlockOption, answer: Secret) -> PrivateKey | None:
     with suppress(AuthenticationError):
-        return record.unlock(way, [*map(Passphrase, reveal_forms(answer))])
+        return record.unlock(option, [*map(Passphrase, reveal_forms(answer))])
     return None

@@ -73,12 +73,12 @@ class KeyRecord(NamedTuple):
     def create(
         cls,
         key: PrivateKey,
-        ways: Sequence[UnlockOption],
+        options: Sequence[UnlockOption],
         retired: Sequence[PrivateKey] = (),
         pinentry: str | None = None,
     ) -> KeyRecord:
         files = {identify_key(old.public): encrypt(f"{old}\n".encode(), [key.public]) for old in retired}
-        return cls(key.public, int(time.time()), ways, files, pinentry)
+        return cls(key.public, int(time.time()), options, files, pinentry)
 
     @property
     def key_id(self) -> str:
@@ -88,14 +88,14 @@ class KeyRecord(NamedTuple):
     def ref(self) -> Ref:
         return Ref(PROTECTION, f"key-{self.key_id}")
 
-    def unlock(self, way: UnlockOption, identities: Sequence[Identity]) -> PrivateKey:
+    def unlock(self, option: UnlockOption, identities: Sequence[Identity]) -> PrivateKey:
         """Return the private key.
 
         Raises:
             AuthenticationError: these identities do not open this way.
             CorruptError: the record is damaged.
         """
-        return self.check_key(decrypt(way.file, identities))
+        return self.check_key(decrypt(option.file, identities))
 
     def check_key(self, text: bytes) -> PrivateKey:
         """Return the private key in a decrypted `UnlockOption.file`, if it is this record's."""
@@ -117,7 +117,9 @@ class KeyRecord(NamedTuple):
             "format": FORMAT.number,
             "public": str(self.public),
             "created": self.created,
-            "ways": [{"kind": way.kind, "file": b64encode(way.file).decode(), **way.details} for way in self.ways],
+            "ways": [
+                {"kind": option.kind, "file": b64encode(option.file).decode(), **option.details} for option in self.ways
+            ],
             "retired": {key_id: b64encode(file).decode() for key_id, file in self.retired.items()},
             "pinentry": self.pinentry,
         }
@@ -133,19 +135,21 @@ class KeyRecord(NamedTuple):
         try:
             document = json.loads(stored.reveal())
             FORMAT.check_version(document["format"])
-            ways = [
+            options = [
                 UnlockOption(
-                    way.pop("kind"), b64decode(way.pop("file"), validate=True), {k: str(v) for k, v in way.items()}
+                    option.pop("kind"),
+                    b64decode(option.pop("file"), validate=True),
+                    {k: str(v) for k, v in option.items()},
                 )
-                for way in document["ways"]
+                for option in document["ways"]
             ]
             retired = {key_id: b64decode(file, validate=True) for key_id, file in document["retired"].items()}
             public = PublicKey(decode_age_key("age", document["public"]))
             pinentry = document["pinentry"] and os.fspath(document["pinentry"])
-            record = cls(public, int(document["created"]), ways, retired, pinentry)
+            record = cls(public, int(document["created"]), options, retired, pinentry)
         except (ValueError, TypeError, KeyError, AttributeError, CorruptError):
             raise _make_damaged_error() from None
-        if record.ref.name != name or not ways:
+        if record.ref.name != name or not options:
             raise _make_damaged_error()
         return record
 

@@ -111,7 +111,7 @@ class UserPrompter:
         Raises:
             AuthenticationError: all answers were wrong.
         """
-        for left in reversed(range(ATTEMPTS)):
+        for attempts_left in reversed(range(ATTEMPTS)):
             answer = self.ask_secret(label)
             try:
                 result = attempt(answer)
@@ -119,7 +119,7 @@ class UserPrompter:
                 answer.wipe()
             if result is not None:
                 return result
-            if left:
+            if attempts_left:
                 self.show_message("Incorrect passphrase. Try again.")
         raise AuthenticationError(f"incorrect passphrase ({ATTEMPTS} attempts)", hint="run the command again")
 
@@ -219,7 +219,7 @@ def _describe_directory() -> str:
     return f"~{directory[len(home) :]}" if f"{directory}{os.sep}".startswith(f"{home}{os.sep}") else directory
 
 
-def _shorten(text: str, most: int) -> str:
+def _shorten(text: str, max_length: int) -> str:
     """Escape control characters, and cut out the middle of a long text."""
     text = escape_text(text)
-    return text if len(text) <= most else f"{text[: most // 2]}...{text[3 - most // 2 :]}"
+    return text if len(text) <= max_length else f"{text[: max_length // 2]}...{text[3 - max_length // 2 :]}"

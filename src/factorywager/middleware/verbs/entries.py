@@ -74,22 +74,22 @@ def write_many(
     from .protecting import encode_values
 
     check_options(store, options)
-    full: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
-    for name, value in full.items():
+    non_empty: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
+    for name, value in non_empty.items():
         check_value(store, value)
         check_best_practices(Ref(service, name), value, operations.strict)
-    full = yield from encode_values(operations, terms, service, full)
+    non_empty = yield from encode_values(operations, terms, service, non_empty)
     if isinstance(store, ability.WritesMany):
-        yield from store.set_many(service, full, terms, options)
+        yield from store.set_many(service, non_empty, terms, options)
     else:
-        _raise_first(service, (yield from _write_each(store, terms, service, full, options)))
+        _raise_first(service, (yield from _write_each(store, terms, service, non_empty, options)))
     for name in values:
-        if name in full:
+        if name in non_empty:
             continue
         try:
             yield from store.delete(Ref(service, name), terms)
         except StoreError as error:
-            _annotate_error(error, service, name, tuple(full))
+            _annotate_error(error, service, name, tuple(non_empty))
             raise
 
 

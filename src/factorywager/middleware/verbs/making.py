@@ -37,34 +37,34 @@ def get_or_create(
     Args:
         make: returns the value, or the request that does.
     """
-    place = (store.name, ref)
+    key = (store.name, ref)
     while True:
         found = yield from store.get(ref, terms)
         if found is not None:
             return found
-        turn = _creation_locks.setdefault(place, _CreationLock())
-        taken = yield _AcquireCreationLock(turn, terms.deadline)
+        creation_lock = _creation_locks.setdefault(key, _CreationLock())
+        is_acquired = yield _AcquireCreationLock(creation_lock, terms.deadline)
         try:
-            if taken:
-                if _creation_locks.get(place) is not turn:  # it was made meanwhile
+            if is_acquired:
+                if _creation_locks.get(key) is not creation_lock:  # it was made meanwhile
                     continue
                 found = yield from store.get(ref, terms)
             if found is None:
                 found = yield from _make_and_store(store, terms, ref, make, operations)
-            if taken:
-                del _creation_locks[place]
+            if is_acquired:
+                del _creation_locks[key]
             return found
         finally:
-            if taken:
-                turn.release()
+            if is_acquired:
+                creation_lock.release()
 
 
 def _make_and_store(
     store: Store, terms: Terms, ref: Ref, make: Callable[[], Secret | Request[Secret]], operations: BaseOperations
 ) -> Flow[Secret]:
     """Make the value, store it unless there is one by now, and return what is stored."""
-    given = make()
-    value: Secret = given if isinstance(given, Secret) else (yield given)
+    result = make()
+    value: Secret = result if isinstance(result, Secret) else (yield result)
     # What was made, at a server perhaps, must not be lost because that took long.
     terms = Terms(Deadline(terms.deadline.seconds), terms.interactive)
     try:
@@ -119,26 +119,28 @@ class _AcquireCreationLock(Request[bool]):
 
     __slots__ = ("_deadline", "_turn")
 
-    def __init__(self, turn: _CreationLock, deadline: Deadline) -> None:
-        self._turn = turn
+    def __init__(self, creation_lock: _CreationLock, deadline: Deadline) -> None:
+        self._turn = creation_lock
         self._deadline = deadline
 
     def perform(self) -> bool:
-        turn, me = self._turn, get_ident()
-        if turn.thread == me:  # also if a task of this thread's loop has it, which stands still meanwhile
+        creation_lock, thread_id = self._turn, get_ident()
+        if (
+            creation_lock.thread == thread_id
+        ):  # also if a task of this thread's loop has it, which stands still meanwhile
             return False
-        turn.lock.acquire(self._deadline).perform()
-        turn.thread = me
+        creation_lock.lock.acquire(self._deadline).perform()
+        creation_lock.thread = thread_id
         return True
 
     async def perform_async(self) -> bool:
         import asyncio
 
-        turn, me, task = self._turn, get_ident(), asyncio.current_task()
-        if turn.thread == me and turn.task in (None, task):
+        creation_lock, thread_id, task = self._turn, get_ident(), asyncio.current_task()
+        if creation_lock.thread == thread_id and creation_lock.task in (None, task):
             return False
-        await turn.lock.acquire(self._deadline).perform_async()
-        turn.thread, turn.task = me, task
+        await creation_lock.lock.acquire(self._deadline).perform_async()
+        creation_lock.thread, creation_lock.task = thread_id, task
         return True
 
 
@@ -147,9 +149,9 @@ class _AcquireCreationLock(Request[bool]):
 
 def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Flow[None]:
     """Store the value if the entry is absent, where the store itself cannot do that as one step."""
-    held: FileLock | None = None
+    file_lock: FileLock | None = None
     with suppress(AccessDeniedError, PlatformError, StorageFullError):  # a home that cannot be written to
-        held = yield from _acquire_file_lock(terms)
+        file_lock = yield from _acquire_file_lock(terms)
     try:
         found = yield from store.get(ref, terms)
         if found is None:
@@ -157,8 +159,8 @@ def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Fl
         else:
             found.wipe()
     finally:
-        if held is not None:
-            run_after_abandoned_calls(held.close)
+        if file_lock is not None:
+            run_after_abandoned_calls(file_lock.close)
 
 
 def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:

@@ -59,28 +59,28 @@ def encode_values(
         if service == PROTECTION and not operations.caller.rehearsing:
             mark_store(store.name)
         return values
-    given = find_protected(values)
-    if given and not operations.uses_stored_form:
+    already_encrypted = find_protected(values)
+    if already_encrypted and not operations.uses_stored_form:
         raise ArgumentValueError(
             "the value is the encrypted form of a protected secret",
             hint="use `fw copy` to copy a protected secret",
         )
-    if given and not operations.caller.rehearsing:
+    if already_encrypted and not operations.caller.rehearsing:
         mark_store(store.name)
     if operations.protects is False or not (operations.protects or _may_have_protected(operations, store.name)):
         return values
     if not can_protect(store.name):
         raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
-    plain = [name for name in values if name not in given]
-    present = (yield from read_protected(store, terms, service, plain)) if plain else {}
-    wanted = {name: values[name] for name in (plain if operations.protects else present)}
-    if not wanted:
+    plain = [name for name in values if name not in already_encrypted]
+    existing = (yield from read_protected(store, terms, service, plain)) if plain else {}
+    to_encrypt = {name: values[name] for name in (plain if operations.protects else existing)}
+    if not to_encrypt:
         return values
     from ..protection.encryption import encrypt_values
 
-    encrypted = yield from encrypt_values(store, terms, service, wanted, present)
+    encrypted = yield from encrypt_values(store, terms, service, to_encrypt, existing)
     for name, stored in encrypted.items():
-        operations.written[Ref(service, name)] = (hash(stored), hash(wanted[name]))
+        operations.written[Ref(service, name)] = (hash(stored), hash(to_encrypt[name]))
     return {**values, **encrypted}
 
 

@@ -66,10 +66,10 @@ def run(session: Session, options: Options) -> Result[Adoptions]:
         is_readable = all(entry.writer == "python-keyring" or entry.store == "secret-service" for entry in nameless)
         source = 'keyring get SERVICE ""' if is_readable else "COMMAND-THAT-PRINTS-IT"
         notes.append(f"Skipped a password in {services}: {_NAMELESS}. To copy it, run: {source} | {_SET}")
-    left = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
+    skipped = [{"service": entry.service, "writer": entry.writer, "why": _NAMELESS} for entry in nameless]
     return Result(
         lambda: cast(
-            "Adoptions", {"store": session.store, "dry_run": options.dry_run, "entries": entries, "left": left}
+            "Adoptions", {"store": session.store, "dry_run": options.dry_run, "entries": entries, "left": skipped}
         ),
         table=Table(_COLUMNS, [_format_row(entry) for entry in entries]) if entries else None,
         note=notes,

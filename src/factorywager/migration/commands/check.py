@@ -80,7 +80,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     groups: list[str] = []
     warnings: list[str] = []
     failure: FactoryWagerError | None = None
-    obstacle: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
+    delivery_error: FactoryWagerError | None = None  # what else stops `run`; it keeps its message
     if not options.offline:
         from ...project.outcome import wipe_outcomes
 
@@ -93,15 +93,15 @@ def run(session: Session, options: Options) -> Result[Checked]:
             if failure is None and manifest.dotenvs:
                 from .check_files import try_delivery
 
-                obstacle = session.run(try_delivery(current.resolver(session), outcomes, warnings))
+                delivery_error = session.run(try_delivery(current.resolver(session), outcomes, warnings))
         finally:
             wipe_outcomes(outcomes)
     usage = _compare_with_code(session) if options.code else None
     if usage is not None and usage.undeclared and failure is None:
         failure = ArgumentValueError("the source code reads undeclared variables", hint=_advise_declaring(manifest))
     count = 0
-    if failure is None and obstacle is None and manifest.members and options.scope is None:
-        count, obstacle = _check_members(session, warnings, offline=options.offline)
+    if failure is None and delivery_error is None and manifest.members and options.scope is None:
+        count, delivery_error = _check_members(session, warnings, offline=options.offline)
     if manifest.dotenvs or manifest.members:
         from .check_files import collect_warnings
 
@@ -115,7 +115,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
     summary += f"; also checked {format_count(count, 'app')}" if count else ""
     if failure is not None:
         failure.message = summary  # the lines above it have the details
-    failure = failure or obstacle
+    failure = failure or delivery_error
     return Result(
         report.document,
         table=report.table() if options.verbose else None,
@@ -138,9 +138,9 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
             if not offline:
                 outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
                 member.require(outcomes, at_run=False)
-                if obstacle := session.run(try_delivery(member, outcomes, warnings)):
-                    obstacle.message = f"{os.path.relpath(member.project.directory)}: {obstacle.message}"
-                    return count, obstacle
+                if delivery_error := session.run(try_delivery(member, outcomes, warnings)):
+                    delivery_error.message = f"{os.path.relpath(member.project.directory)}: {delivery_error.message}"
+                    return count, delivery_error
         except FactoryWagerError as error:
             folder = os.path.relpath(member.project.directory)
             setup, check = (format_profile_command(member.manifest, each) for each in ("setup", "check"))
@@ -173,8 +173,8 @@ def _list_names_to_check(session: Session, options: Options) -> list[str]:
         return list(manifest.declarations)
     from ...project.delivery import list_deliverable
 
-    reached = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
-    return [name for name in manifest.declarations if name in reached]
+    deliverable = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
+    return [name for name in manifest.declarations if name in deliverable]
 
 
 def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryWagerError | None:
@@ -345,7 +345,7 @@ class _CheckReport:
             "name": name,
             "status": outcome.state,
             "source": outcome.source,
-            "tried": [{"source": one.source, "why": one.why} for one in outcome.tried],
+            "tried": [{"source": attempt.source, "why": attempt.why} for attempt in outcome.tried],
             "problem": outcome.problem,
             "due": self._due.get(name),
             "declared": list(self._manifest.declared_at(name)),
@@ -366,7 +366,7 @@ def _describe_source(outcome: ValueOutcome) -> str:
 
 def _format_locations(uses: Sequence[LocatedRead], base: str) -> list[str]:
     """The places of these reads, from the current directory."""
-    return [os.path.normpath(f"{base}/{one.place}") for one in uses]
+    return [os.path.normpath(f"{base}/{use.place}") for use in uses]
 
 
 def _join_first_few(places: Sequence[str]) -> str:

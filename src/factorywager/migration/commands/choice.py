@@ -55,13 +55,13 @@ def choose_values(
     options: Options,
     sources: Sequence[ValueFile],
     destination: MigrationDestination,
-    before: Callable[[], None],
+    before_prompt: Callable[[], None],
 ) -> MigrateChoice:
     """Choose the values to migrate.
 
     Args:
         destination: the destination service, and its project.
-        before: called before the user is asked, to print warnings that matter for the answer.
+        before_prompt: called before the user is asked, to print warnings that matter for the answer.
 
     Raises:
         NotFoundError, ArgumentValueError, ConflictError: see `selection.select_values`.
@@ -77,16 +77,18 @@ def choose_values(
         references=options.declare,
     )
     chosen = select_values(sources, selection, destination.service)
-    decided = options.all or options.secrets or options.map or options.only or options.from_env
-    if not decided and not options.dry_run and not options.json and session.at_terminal:
+    is_decided = options.all or options.secrets or options.map or options.only or options.from_env
+    if not is_decided and not options.dry_run and not options.json and session.at_terminal:
         offered = [
-            one for one in list_skipped_values(sources, []) if not one.fixed and one.found.key not in options.without
+            value
+            for value in list_skipped_values(sources, [])
+            if not value.fixed and value.found.key not in options.without
         ]
-        marked = {one.found.key for one in chosen if one.found.value and not is_reference(one.found.value)}
-        if offered and marked:
-            before()
-            taken = _ask(session, offered, marked) | {one.found.key for one in chosen} - marked
-            selection = selection._replace(only=tuple(taken))
+        preselected = {value.found.key for value in chosen if value.found.value and not is_reference(value.found.value)}
+        if offered and preselected:
+            before_prompt()
+            selected = _ask(session, offered, preselected) | {value.found.key for value in chosen} - preselected
+            selection = selection._replace(only=tuple(selected))
             return apply_selection(session, options, sources, destination, selection, answered=True)
     return apply_selection(session, options, sources, destination, selection, answered=False, chosen=chosen)
 
@@ -114,8 +116,10 @@ def apply_selection(
     declared = {key for key, entry in selection.entries.items() if entry == entry_name(key)} - selection.names.keys()
     spelled = session.run(select_own_spellings(session.operations, service, declared))
     chosen = [
-        one._replace(name=one.found.key) if one.found.key in spelled and one.name == entry_name(one.found.key) else one
-        for one in chosen
+        value._replace(name=value.found.key)
+        if value.found.key in spelled and value.name == entry_name(value.found.key)
+        else value
+        for value in chosen
     ]
     if chosen and destination.former is not None:
         session.output.warning(
@@ -125,11 +129,14 @@ def apply_selection(
     left = list_skipped_values(sources, chosen)
     named = frozenset((*options.only, *selection.names))
     if options.from_env:  # most of an environment is not secret
-        left = [one for one in left if one.reason or one.found.key in named]
+        left = [value for value in left if value.reason or value.found.key in named]
     return MigrateChoice(
         chosen,
         service,
-        [one._replace(why="--except", fixed=False) if one.found.key in options.without else one for one in left],
+        [
+            value._replace(why="--except", fixed=False) if value.found.key in options.without else value
+            for value in left
+        ],
         named,
         list(dict.fromkeys(found.key for source in sources for found in source.found if is_reference(found.value))),
         limited=bool(options.only) or options.from_env,
@@ -147,15 +154,15 @@ def _find_declared_entries(session: Session, destination: MigrationDestination) 
     return {}
 
 
-def _ask(session: Session, offered: Sequence[SkippedValue], marked: set[str]) -> set[str]:
+def _ask(session: Session, offered: Sequence[SkippedValue], preselected: set[str]) -> set[str]:
     """Ask which of these values to migrate."""
     note = session.output.note
-    first = {one.found.key: one for one in reversed(offered)}
-    keys = list(dict.fromkeys(one.found.key for one in offered))
+    first = {value.found.key: value for value in reversed(offered)}
+    keys = list(dict.fromkeys(value.found.key for value in offered))
     width = len(str(len(keys)))
     note("Found these variables (* = selected):")
     for number, key in enumerate(keys, 1):
-        mark = "*" if key in marked else " "
+        mark = "*" if key in preselected else " "
         note(f"  {number:>{width}} {mark} {key}  ({describe_kind(first[key].reason)})")
     numbers = {str(number): key for number, key in enumerate(keys, 1)}
     while True:
@@ -163,7 +170,7 @@ def _ask(session: Session, offered: Sequence[SkippedValue], marked: set[str]) ->
         words = answer.replace(",", " ").split()
         match words:
             case ["*"]:
-                return marked & set(keys)
+                return preselected & set(keys)
             case ["all"]:
                 return set(keys)
             case ["none"]:

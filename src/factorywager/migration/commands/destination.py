@@ -68,20 +68,20 @@ def find_destination(
     Raises:
         ArgumentValueError: the manifest is not valid, or lacks the files' profile; or they have several services.
     """
-    here = os.path.realpath(os.curdir)
+    cwd = os.path.realpath(os.curdir)
     if not session.has_named_service and (named_service := find_tool_service(sources)) is not None:
-        return MigrationDestination(named_service, session.settings.service, here)
+        return MigrationDestination(named_service, session.settings.service, cwd)
     folder = find_common_folder([source.path for source in sources if source.path is not None])
     if folder is None:
-        return MigrationDestination(session.service, session.service, here)
+        return MigrationDestination(session.service, session.service, cwd)
     profile = _infer_profile(session, sources) if options.declare else None
     project = _load_project(session, folder, profile)
     if options.declare and project is None and not _has_programs(folder):
-        folder = here
+        folder = cwd
     services = ProjectServices.of([os.path.join(folder, ".env")], journals)
     if not options.declare and is_settings_folder(folder):
         services = services._replace(own=None)
-    above = None if project is None else project.manifest
+    parent_manifest = None if project is None else project.manifest
     is_member = project is not None and may_include(project.directory, folder)
     if (
         options.declare
@@ -95,44 +95,48 @@ def find_destination(
             session.service, session.service, folder, project, apart=services.other_than(session.service)
         )
     if project is not None:
-        own = project.manifest
-        former = None if services.earlier in (None, shared, own.service) else services.earlier
-        service, base = own.services[0], own.service
+        manifest = project.manifest
+        former = None if services.earlier in (None, shared, manifest.service) else services.earlier
+        service, base = manifest.services[0], manifest.service
     else:
         drafts = DeclarationDrafts(folder)
         for source in sources:
             drafts.add_value_file(source, example=False)
-        referred = drafts.guess_service()  # where references in the files lead already: `init` chooses it, too
-        is_loose = {referred, services.earlier} <= {None, shared} and folder_services.find_folder_service(
+        referenced_service = (
+            drafts.guess_service()
+        )  # where references in the files lead already: `init` chooses it, too
+        is_loose = {referenced_service, services.earlier} <= {None, shared} and folder_services.find_folder_service(
             folder
         ) is None
         if is_loose and not options.declare and services.own is not None:
-            hint = _advise_on_conflict(folder, here, is_new=services.earlier is None)
+            hint = _advise_on_conflict(folder, cwd, is_new=services.earlier is None)
             own_service = MigrationDestination(
-                services.own, services.own, folder, None, referred or services.earlier, hint
+                services.own, services.own, folder, None, referenced_service or services.earlier, hint
             )
             return MigrationDestination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
-        base, former = referred or services.proposed or shared, None
+        base, former = referenced_service or services.proposed or shared, None
         # the manifest is shared with teammates, whose shared service has other entries
         if options.declare and base in (services.own, shared):
-            part = name_subproject_service(above, folder) if above is not None and is_member else None
-            base = part or services.own or shared
+            subproject_service = (
+                name_subproject_service(parent_manifest, folder) if parent_manifest is not None and is_member else None
+            )
+            base = subproject_service or services.own or shared
         service = f"{base}/{profile}" if profile else base
     advice = (
         None
         if base == shared
-        else _advise_on_conflict(folder, here, is_new=project is None and services.earlier is None)
+        else _advise_on_conflict(folder, cwd, is_new=project is None and services.earlier is None)
     )
     return MigrationDestination(service, base, folder, project, former, advice, services.other_than(service))
 
 
-def _advise_on_conflict(folder: str, here: str, *, is_new: bool) -> str:
+def _advise_on_conflict(folder: str, cwd: str, *, is_new: bool) -> str:
     options_hint = "overwrite the stored values (force=True), or skip a variable (without=VARIABLE)"
     if is_new:  # what is there may be of another project with this name
         options_hint = f"use a separate service for this project (service=NAME), {options_hint}"
     return (
         options_hint
-        if folder == here
+        if folder == cwd
         else f"run the command in {os.path.relpath(folder)} to store its secrets separately, or {options_hint}"
     )
 

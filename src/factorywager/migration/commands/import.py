@@ -84,10 +84,10 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
     if not all(_is_importable(session, file, deadline) for file in options.files):
         if options.resolve_op:
             raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
-        given = {name: getattr(options, name) for name in options._given if name != "yes"}
+        migrate_arguments = {name: getattr(options, name) for name in options._given if name != "yes"}
         if options.yes and not (options.only or options.all):
-            given["secrets"] = True
-        session.options = migrate.Options(**given, replace=True, declare=True)
+            migrate_arguments["secrets"] = True
+        session.options = migrate.Options(**migrate_arguments, replace=True, declare=True)
         return cast("Result[Any]", migrate.run(session, session.options))
     named = [session.run(value_files.read_value_file(file, "dotenv", deadline)) for file in options.files]
     migrations = Migrator(session.operations, session.open_store, int(time.time()))
@@ -229,14 +229,14 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
 
 def _check_names(session: Session, options: Options, sources: Sequence[ValueFile]) -> None:
     """Reject `--only` with a variable that no file has, and warn of such an `--except`."""
-    present = {found.key for source in sources for found in source.found}
+    known_names = {found.key for source in sources for found in source.found}
     files = ", ".join(source.given or "" for source in sources)
-    if absent := [name for name in options.only if name not in present]:
-        near = suggest_name(absent[0], sorted(present))
+    if absent := [name for name in options.only if name not in known_names]:
+        suggestion = suggest_name(absent[0], sorted(known_names))
         raise NotFoundError(
             f"variable not found in {files}: {', '.join(absent)}; nothing was imported",
-            hint=f"did you mean {near}?" if near else "run `fw import --dry-run` to see the secrets",
+            hint=f"did you mean {suggestion}?" if suggestion else "run `fw import --dry-run` to see the secrets",
         )
     for name in dict.fromkeys(options.without):
-        if name not in present:
+        if name not in known_names:
             session.output.warning(f"excluded variable not found in {files}: {name}")

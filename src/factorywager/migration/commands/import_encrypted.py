@@ -103,10 +103,10 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
     Raises:
         ArgumentValueError: the files belong to several apps.
     """
-    here = os.path.realpath(os.curdir)
-    project = find_project(here)
-    root = here if project is None else project.directory
-    folders = {find_owner(locate_file(source.given or ""), here) for source in sources}
+    cwd = os.path.realpath(os.curdir)
+    project = find_project(cwd)
+    root = cwd if project is None else project.directory
+    folders = {find_owner(locate_file(source.given or ""), cwd) for source in sources}
     if len(folders) > 1:
         raise ArgumentValueError("these sops files belong to different apps", hint="import each app's files separately")
     folder = folders.pop()
@@ -114,7 +114,7 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
 
 
 def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile]) -> None:
-    output, names = session.output, [one.found.key for one in plan.chosen]
+    output, names = session.output, [value.found.key for value in plan.chosen]
     if names:
         output.note(f"Found {format_count(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
         output.note(f"  {join_names(names)}")
@@ -122,8 +122,8 @@ def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile
     for each in plan.skipped:
         if each.is_stuck:
             reasons.setdefault(each.why, []).append(each.found.key)
-    for why, stuck in reasons.items():
-        output.warning(f"skipped {join_names(stuck)}: {why}")
+    for reason, stuck in reasons.items():
+        output.warning(f"skipped {join_names(stuck)}: {reason}")
     if risky := [name for name in names if is_dangerous(name)]:
         output.warning(
             f"{join_names(risky)} can change which commands run or where they connect; review the manifest and run "
@@ -140,8 +140,8 @@ def _summarize(
     ):
         yield f"No new values to copy from {files}. Nothing was changed."
         return
-    what = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
-    yield f"Would copy {what}." if dry_run else f"Copied {what}, and left {files} unchanged."
+    summary = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
+    yield f"Would copy {summary}." if dry_run else f"Copied {summary}, and left {files} unchanged."
     yield from describe_replaced(plan.jobs.values(), job_progresses, dry_run=dry_run)
     if plan.manifest is not None:
         path = os.path.relpath(plan.manifest.path)

@@ -58,14 +58,14 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
     files = _read_files(session, options.files)
     found = [find_tokens(config, None if options.all else options.only) for config, _ in files]
     _check_names(session, options, [token for tokens in found for token in tokens])
-    plans, batch, taken = [], os.urandom(8).hex(), set[str]()
+    plans, batch, used_references = [], os.urandom(8).hex(), set[str]()
     for (config, raw), tokens in zip(files, found, strict=True):
         service = session.settings.service if session.has_named_service else name_service(config.project)
         named = session.options.store and session.settings.named_store
         store = named if config.project is None else session.other_store
         launcher = choose_launcher(config, locate_program(), store)
         wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
-        plans.append(plan_mcp_import(config, raw, wanted, service, launcher, batch, taken))
+        plans.append(plan_mcp_import(config, raw, wanted, service, launcher, batch, used_references))
     active = [plan for plan in plans if plan.job is not None]
     if any(plan.config.project is not None for plan in active):
         require_program()
@@ -154,8 +154,10 @@ def _announce(session: Session, plan: McpPlan) -> None:
     committed = session.run(read_committed_file(file, Deadline(session.options.timeout))) if plan.moved else None
     if committed is not None:
         is_leaked = any(token.reason and token.value.encode() in committed for token in plan.moved)
-        more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
-        output.warning(f"{file} is tracked by git: once you commit this change, your teammates will need fw too{more}")
+        suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
+        output.warning(
+            f"{file} is tracked by git: once you commit this change, your teammates will need fw too{suffix}"
+        )
 
 
 def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPlan]) -> Iterator[str]:

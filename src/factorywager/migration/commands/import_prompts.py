@@ -82,11 +82,11 @@ def confirm_overwriting(session: Session, migrations: Migrator, jobs: Sequence[M
     for job in jobs:
         replaces = () if job.edit is None else job.edit.replaces
         steps = session.run(migrations.plan(job)).steps
-        others = [step for step in steps if step.state == "conflict" and step.name not in replaces]
-        if others:
-            paths = {one.source.path or "" for one in job.chosen}
-            warn_of_sharing(session, [Ref(job.service, step.name) for step in others], paths)
-            names |= {step.found.key: step.is_protected for step in others}
+        conflicts = [step for step in steps if step.state == "conflict" and step.name not in replaces]
+        if conflicts:
+            paths = {value.source.path or "" for value in job.chosen}
+            warn_of_sharing(session, [Ref(job.service, step.name) for step in conflicts], paths)
+            names |= {step.found.key: step.is_protected for step in conflicts}
     if not names or not may_ask:
         return False
     clause = describe_conflicts(names, join_names)

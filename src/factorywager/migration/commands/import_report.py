@@ -103,9 +103,9 @@ class ImportReport:
             reasons.setdefault((each.file.shown, _EXPLANATIONS.get(each.why) or describe_skip(each.why)), []).append(
                 name
             )
-        for (file, why), names in reasons.items():
+        for (file, explanation), names in reasons.items():
             self._session.output.warning(
-                f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {why}"
+                f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {explanation}"
             )
         for plan in self.batch.plans:
             if any(move.text for move in plan.moves):
@@ -186,13 +186,13 @@ class ImportReport:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
-            what = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
+            subject = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
             rest = (
                 "It contains no secrets, so commit it."
                 if len(paths) == 1
                 else "They contain no secrets, so commit them."
             )
-            yield f"Would write {what}." if dry_run else f"Wrote {what}. {rest}"
+            yield f"Would write {subject}." if dry_run else f"Wrote {subject}. {rest}"
 
     def _list_next_steps(self) -> Iterator[str]:
         batch, dry_run = self.batch, self._dry_run
@@ -208,8 +208,8 @@ class ImportReport:
             folder = os.path.relpath(batch.root.folder)
             apps = [plan.target.folder for plan in batch.plans if plan.moves]
             start = find_start_command(batch.root.folder)
-            if len(apps) == 1 and (own := find_start_command(apps[0])) is not None:
-                folder, start = os.path.relpath(apps[0]), own
+            if len(apps) == 1 and (app_command := find_start_command(apps[0])) is not None:
+                folder, start = os.path.relpath(apps[0]), app_command
             where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
             if not where and folder != os.curdir:
                 start = find_start_command(os.path.realpath(os.curdir))
@@ -284,8 +284,10 @@ def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandi
                 yield ImportCandidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
         if file.takes and not os.path.basename(file.path).endswith(".example"):
             for line, reason in find_unparsed_secrets(source):
-                why = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
-                yield ImportCandidate(file, FoundValue(f"line {line}", "?", line), reading, reason, why, is_fixed=True)
+                skip_reason = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
+                yield ImportCandidate(
+                    file, FoundValue(f"line {line}", "?", line), reading, reason, skip_reason, is_fixed=True
+                )
 
 
 def format_run(session: Session, folders: Iterable[str]) -> str:

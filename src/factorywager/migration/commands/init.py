@@ -51,10 +51,10 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[Initialized]:
-    here = os.path.realpath(os.curdir)
-    reject_existing_manifest(here)
-    draft = draft_manifest(session, options, here, options.files)
-    above = current.manifest(session)
+    directory = os.path.realpath(os.curdir)
+    reject_existing_manifest(directory)
+    draft = draft_manifest(session, options, directory, options.files)
+    parent_manifest = current.manifest(session)
     ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
@@ -63,7 +63,9 @@ def run(session: Session, options: Options) -> Result[Initialized]:
             f"`fw migrate --undo` and `fw import`"
         )
     return _build_result(
-        draft, options, [] if above is None else [*(above.declarations.keys() - draft.declarations.keys())]
+        draft,
+        options,
+        [] if parent_manifest is None else [*(parent_manifest.declarations.keys() - draft.declarations.keys())],
     )
 
 
@@ -85,7 +87,7 @@ def draft_manifest(
         read: files that a migration takes values from.
         entries: those in which it stores these values, by variable.
     """
-    above = current.manifest(session)
+    parent_manifest = current.manifest(session)
 
     def warn_skipped(path: str, error: FactoryWagerError) -> None:
         session.output.warning(f"skipped {path}: {error}")
@@ -96,11 +98,19 @@ def draft_manifest(
         drafts.add_value_file(source, example=False)
     _infer_stored_types(session, drafts)
     drafts.set_entries(entries or {})
-    part = None if above is None else name_subproject_service(above, directory)
-    service = service or options.service or drafts.guess_service() or part or _propose_service(session, directory)
+    subproject_service = None if parent_manifest is None else name_subproject_service(parent_manifest, directory)
+    service = (
+        service
+        or options.service
+        or drafts.guess_service()
+        or subproject_service
+        or _propose_service(session, directory)
+    )
     if service is not None:
         drafts.set_entry_names(_find_legacy_names(session, service, drafts.list_places()))
-    return build_initial_manifest(directory, drafts, service, above=None if above is None else list(above.declarations))
+    return build_initial_manifest(
+        directory, drafts, service, above=None if parent_manifest is None else list(parent_manifest.declarations)
+    )
 
 
 def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:

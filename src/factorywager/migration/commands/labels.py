@@ -32,6 +32,6 @@ def describe_kind(reason: str | None) -> str:
     return _KINDS.get(reason) or reason or ""
 
 
-def describe_skip(why: str) -> str:
+def describe_skip(label: str) -> str:
     """Why a value stays in its file."""
-    return _SKIPS.get(why) or why.replace("a reference of ", "a reference to ", 1)
+    return _SKIPS.get(label) or label.replace("a reference of ", "a reference to ", 1)

@@ -156,8 +156,8 @@ class Options(DryRunOptions):
             if field.name in common or field.name == verb or getattr(self, field.name) == field.default:
                 continue
             if (field.name == "run") if verb is MigrateVerb.MIGRATE else field.name not in _OPTIONS_BY_VERB[verb]:
-                beside = "without --resume, --undo or --forget" if verb is MigrateVerb.MIGRATE else f"with --{verb}"
-                raise ArgumentValueError(f"{field.label} cannot be used {beside}", hint=f"remove {field.label}")
+                context = "without --resume, --undo or --forget" if verb is MigrateVerb.MIGRATE else f"with --{verb}"
+                raise ArgumentValueError(f"{field.label} cannot be used {context}", hint=f"remove {field.label}")
         if verb is MigrateVerb.FORGET and self.all and (self.files or self.run):
             raise ArgumentValueError("--all cannot be combined with FILES or --run")
         if self.declare and self.from_env:
@@ -188,8 +188,8 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
             case MigrateVerb.FORGET:
                 return _forget(session, options, migrations)
             case MigrateVerb.LIST:
-                which = MigrationSelector(files=options.files, service=options.service)
-                return build_list_result(session, which.select(session.run(migrations.list_journals())))
+                selector = MigrationSelector(files=options.files, service=options.service)
+                return build_list_result(session, selector.select(session.run(migrations.list_journals())))
     finally:
         migrations.close()
 
@@ -227,8 +227,8 @@ def _migrate(
         destination = destination.fallback
         choice = apply_selection(session, options, sources, destination, choice.selection, answered=choice.answered)
     chosen = choice.chosen
-    given = None if options.from_env else options.files or (".env",)
-    report = MigrateReport(session, given, options.treatment, choice, dry_run=options.dry_run)
+    filenames = None if options.from_env else options.files or (".env",)
+    report = MigrateReport(session, filenames, options.treatment, choice, dry_run=options.dry_run)
     other = session.other_store
     provider = None if "://" in (other or "") else other  # a reference cannot hold a store address
     if not chosen:
@@ -294,17 +294,17 @@ def _would_overwrite(
 
 def _confirm_overwriting(session: Session, options: Options, migrations: Migrator, job: MigrationJob) -> MigrationJob:
     """Ask a user at a terminal whether to overwrite the project's stored values, and return the updated job."""
-    others = [] if job.force else session.run(migrations.plan(job)).conflicts
-    if others:
-        paths = {one.source.path or "" for one in job.chosen}
-        warn_of_sharing(session, [Ref(job.service, name) for name in others], paths)
-    if not others or not session.at_terminal or options.dry_run or options.json:
+    conflicts = [] if job.force else session.run(migrations.plan(job)).conflicts
+    if conflicts:
+        paths = {value.source.path or "" for value in job.chosen}
+        warn_of_sharing(session, [Ref(job.service, name) for name in conflicts], paths)
+    if not conflicts or not session.at_terminal or options.dry_run or options.json:
         return job
-    what = (
-        f"{'A different value is' if len(others) == 1 else 'Different values are'} already stored for "
-        f"{', '.join(others)}"
+    message = (
+        f"{'A different value is' if len(conflicts) == 1 else 'Different values are'} already stored for "
+        f"{', '.join(conflicts)}"
     )
-    return job._replace(force=session.prompts.confirm(f"{what}. Overwrite?"))
+    return job._replace(force=session.prompts.confirm(f"{message}. Overwrite?"))
 
 
 def _plan_service_record(session: Session, destination: MigrationDestination) -> list[ManifestChange]:
@@ -326,9 +326,10 @@ def check_interrupted(session: Session, paths: set[str], journals: Sequence[Jour
             session.output.warning(describe_interrupted(journal))
         elif journal.unfinished:
             reject_interrupted(journal)
-    for at in list_unknown_drafts(paths, journals):
+    for draft_path in list_unknown_drafts(paths, journals):
         session.output.warning(
-            f"{at} may contain plaintext secrets from an interrupted migration to another store; resume it with "
+            f"{draft_path} may contain plaintext secrets from an interrupted migration to another store; "
+            "resume it with "
             f"`--resume --store NAME`, or delete the file"
         )
 
@@ -336,14 +337,14 @@ def check_interrupted(session: Session, paths: set[str], journals: Sequence[Jour
 def _resume(
     session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = _select_migrations(
-        session, options, [one for one in session.run(migrations.list_journals()) if one.unfinished]
+    selector = _select_migrations(
+        session, options, [journal for journal in session.run(migrations.list_journals()) if journal.unfinished]
     )
     with line.make_step_progress(session.output) as progress:
         if options.dry_run:
-            journal, undone = session.run(migrations.dry_run_resume(which))
+            journal, undone = session.run(migrations.dry_run_resume(selector))
         else:
-            journal, undone = session.run(migrations.resume(which, progress=progress))
+            journal, undone = session.run(migrations.resume(selector, progress=progress))
     return build_undo_result(
         session, journal, undone, resumed=journal.stage is not Stage.UNDOING, dry_run=options.dry_run
     )
@@ -352,35 +353,35 @@ def _resume(
 def _undo(
     session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = _select_migrations(session, options, session.run(migrations.list_journals()))
+    selector = _select_migrations(session, options, session.run(migrations.list_journals()))
     with line.make_step_progress(session.output) as progress:
         if options.dry_run:
-            journal, undone = session.run(migrations.dry_run_undo(which, force=options.force))
+            journal, undone = session.run(migrations.dry_run_undo(selector, force=options.force))
         else:
-            journal, undone = session.run(migrations.undo(which, force=options.force, progress=progress))
+            journal, undone = session.run(migrations.undo(selector, force=options.force, progress=progress))
     return build_undo_result(session, journal, undone, resumed=False, dry_run=options.dry_run)
 
 
 def _forget(
     session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
-    which = MigrationSelector(service=options.service)
+    selector = MigrationSelector(service=options.service)
     if not options.all:
-        which = _select_migrations(session, options, session.run(migrations.list_journals()))
+        selector = _select_migrations(session, options, session.run(migrations.list_journals()))
     act = migrations.dry_run_forget if options.dry_run else migrations.forget
-    return build_forget_result(session, session.run(act(which, force=options.force)), dry_run=options.dry_run)
+    return build_forget_result(session, session.run(act(selector, force=options.force)), dry_run=options.dry_run)
 
 
 def _select_migrations(session: Session, options: Options, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
     folder = None if options.files or options.run else runs.get_real_cwd()
-    which = locate_runs(MigrationSelector(options.run, options.files, folder, options.service), journals)
+    selector = locate_runs(MigrationSelector(options.run, options.files, folder, options.service), journals)
     if options.verb is MigrateVerb.FORGET:
-        which = which._replace(around=frozenset())
-    if folder is None or which.select(journals) or not session.at_terminal or options.json:
-        return which
-    others = which._replace(folder=None).select(journals)
-    return which._replace(folder=None, run=ask_for_migration(session, others)) if others else which
+        selector = selector._replace(around=frozenset())
+    if folder is None or selector.select(journals) or not session.at_terminal or options.json:
+        return selector
+    others = selector._replace(folder=None).select(journals)
+    return selector._replace(folder=None, run=ask_for_migration(session, others)) if others else selector
 
 
 def _should_read_environment(options: Options) -> bool:
@@ -395,8 +396,10 @@ def _read_sources(session: Session, options: Options) -> list[ValueFile]:
         found: dict[str, ValueFile] = {}
         for number, file in enumerate(options.files or (".env",)):
             password = partial(read_password, session)
-            one = session.run(value_files.read_value_file(file, options.format, deadline, password, options.column))
-            found.setdefault(one.path or str(number), _decrypt(session, options, one) if one.is_encrypted else one)
+            source = session.run(value_files.read_value_file(file, options.format, deadline, password, options.column))
+            found.setdefault(
+                source.path or str(number), _decrypt(session, options, source) if source.is_encrypted else source
+            )
         return list(found.values())
     if options.files:
         raise ArgumentValueError("FILES cannot be used with --from-env")
@@ -412,8 +415,8 @@ def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile
     from ...model.shell import quote_argument
     from ...project.sops_decryption import decrypt_file
 
-    given = quote_argument(source.given or "")
-    hint = f"run `fw import {given}` to set up the project, or `fw migrate {given}` to only copy the values"
+    quoted_name = quote_argument(source.given or "")
+    hint = f"run `fw import {quoted_name}` to set up the project, or `fw migrate {quoted_name}` to only copy the values"
     if options.declare:  # the manifest's draft could quote a decrypted setting
         session.output.warning(f"{source.given} is encrypted with sops, and --declare does not decrypt it; {hint}")
         return source

@@ -35,25 +35,25 @@ def find_helper_tool(source: ValueFile) -> str | None:
     return tool if is_tool_file(tool, source.path) else None
 
 
-def offer_credential_helpers(session: Session, read: list[ValueFile]) -> list[ValueFile]:
+def offer_credential_helpers(session: Session, sources: list[ValueFile]) -> list[ValueFile]:
     """Ask about each tool whose file is among these, and set up those that the user wants; returns the other files.
 
     Raises:
         ConflictError, PlatformError, LockedError: see `Integrations.integrate`.
     """
-    left = []
-    for source in read:
+    remaining = []
+    for source in sources:
         tool = find_helper_tool(source)
         question = (
             f"{tool} can use fw as a credential helper. Set that up instead of writing references to {source.given}?"
         )
         if tool is None or not session.prompts.confirm(question):
-            left.append(source)
+            remaining.append(source)
             continue
         from ...addons.integrations.migration_offer import set_up_helper
 
         set_up_helper(session, tool)
-    return left
+    return remaining
 
 
 class _ReaderWarnings(NamedTuple):
@@ -127,16 +127,16 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
     for source in sources:
         if source.format is not None and source.path is not None:
             readers = _WARNINGS.get(source.format.name, _DEFAULT_WARNINGS)
-            what = readers.reference if treatment is FileTreatment.REPLACE else readers.blank
-            if what is not None:
+            message = readers.reference if treatment is FileTreatment.REPLACE else readers.blank
+            if message is not None:
                 tool = find_helper_tool(source)
-                instead = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
-                output.warning(f"{source.given}: {what}{instead}")
+                suggestion = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
+                output.warning(f"{source.given}: {message}{suggestion}")
             if source.format.name == "shell" and treatment is FileTreatment.REPLACE:
                 _warn_of_mentions(output, source.path, source.given or "")
 
 
-def _warn_of_mentions(output: Output, path: str, given: str) -> None:
+def _warn_of_mentions(output: Output, path: str, filename: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
     from ...model.home import user_home
     from ...system.repositories import find_worktree_root
@@ -147,6 +147,6 @@ def _warn_of_mentions(output: Output, path: str, given: str) -> None:
     top = find_worktree_root(folder) or (folder if name == ".envrc" else None)
     if top not in (None, user_home()) and (mentions := RepositorySurvey(top or folder).find_mentions(path)):
         output.warning(
-            f"{describe_mentions(mentions)} {given} directly, and will get the references even under `fw run`; "
+            f"{describe_mentions(mentions)} {filename} directly, and will get the references even under `fw run`; "
             f"take the secrets from the environment there instead"
         )

@@ -77,17 +77,17 @@ class MigrateReport:
     def warn(self, plan: MigrationPlan) -> None:
         """Warn of oddities of the chosen values, and report those that are left, before anything is written."""
         output = self._session.output
-        remarked: dict[str, list[str]] = {}
+        keys_by_remark: dict[str, list[str]] = {}
         for step in plan.steps:
             line = "" if step.found.line is None else f" (line {step.found.line})"
             for remark in step.found.remarks:
-                remarked.setdefault(remark, []).append(f"{step.found.key}{line}")
-        for remark, keys in remarked.items():
+                keys_by_remark.setdefault(remark, []).append(f"{step.found.key}{line}")
+        for remark, keys in keys_by_remark.items():
             output.warning(f"{list_names(keys)}: {remark}")
-        for state, why in (("empty", "empty"), ("reference", "already a reference")):
+        for state, reason in (("empty", "empty"), ("reference", "already a reference")):
             skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
             if skipped:
-                output.note(f"Skipped {list_names(skipped)}: {why}.")
+                output.note(f"Skipped {list_names(skipped)}: {reason}.")
         for note in self._describe_skipped():
             output.note(note)
         if not self._choice.answered:
@@ -120,40 +120,40 @@ class MigrateReport:
     def _describe_skipped(self) -> Iterator[str]:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""
         choice = self._choice
-        secrets = list(dict.fromkeys(one.found.key for one in self._left if _is_selectable(one)))
+        secrets = list(dict.fromkeys(skipped.found.key for skipped in self._left if _is_selectable(skipped)))
         if secrets and choice.limited:
             advice = " Use --secrets to migrate every detected secret." if self._given is None else ""
-            look = ("looks like a secret but was", "look like secrets but were")
-            yield f"{_format_names_with(secrets, *look)} not selected.{advice}"
-        why: dict[str, list[str]] = {}
-        going = {one.found.key for one in choice.chosen}  # `warn` has reported these
-        for one in self._left:
-            if one.why in _UNREMARKABLE or (one.why == OTHERS_STAY and one.found.key in going):
+            phrases = ("looks like a secret but was", "look like secrets but were")
+            yield f"{_format_names_with(secrets, *phrases)} not selected.{advice}"
+        keys_by_reason: dict[str, list[str]] = {}
+        migrated = {skipped.found.key for skipped in choice.chosen}  # `warn` has reported these
+        for skipped in self._left:
+            if skipped.why in _UNREMARKABLE or (skipped.why == OTHERS_STAY and skipped.found.key in migrated):
                 continue
-            if not choice.limited or (one.fixed and one.reason) or one.found.key in choice.named:
-                why.setdefault(one.why, []).append(one.found.key)
-        plain = list(dict.fromkeys(one.found.key for one in self._left if one.why == "configuration"))
+            if not choice.limited or (skipped.fixed and skipped.reason) or skipped.found.key in choice.named:
+                keys_by_reason.setdefault(skipped.why, []).append(skipped.found.key)
+        plain = list(dict.fromkeys(skipped.found.key for skipped in self._left if skipped.why == "configuration"))
         if plain and not (choice.limited or choice.answered):
             yield f"Skipped {list_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
-        for reason, keys in why.items():
+        for reason, keys in keys_by_reason.items():
             yield f"Skipped {list_names(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
 
     def _describe_no_migration(self) -> str:
         if self._find_exit_status():
             return "Nothing was migrated."
-        if self._choice.references and not any(one.reason or one.why == OTHERS_STAY for one in self._left):
+        if self._choice.references and not any(skipped.reason or skipped.why == OTHERS_STAY for skipped in self._left):
             return "Nothing to migrate: every secret is already a reference."
         return "Nothing to migrate."
 
     def _find_exit_status(self) -> int:
         """`EXIT_FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
         choice = self._choice
-        if any(one.fixed and one.found.key in choice.named for one in self._left):
+        if any(skipped.fixed and skipped.found.key in choice.named for skipped in self._left):
             return EXIT_FOUND
         if choice.limited:
             return 0
-        stays = (one for one in self._left if one.reason and one.why != "--except")
-        return EXIT_FOUND if any(one.fixed or not choice.answered for one in stays) else 0
+        stays = (skipped for skipped in self._left if skipped.reason and skipped.why != "--except")
+        return EXIT_FOUND if any(skipped.fixed or not choice.answered for skipped in stays) else 0
 
     def _list_final_notes(self) -> Iterator[str]:
         """Notes on the new state of the files, on the programs that read them, and on undoing."""
@@ -216,8 +216,8 @@ class MigrateReport:
         session = self._session
         if session.has_named_service:
             return (session.service,)
-        own = list_current_services(lambda: current.load_project(session, session.settings.profiles))
-        return own or (session.settings.service,)
+        services = list_current_services(lambda: current.load_project(session, session.settings.profiles))
+        return services or (session.settings.service,)
 
     def _describe_change(self, plan: MigrationPlan, files: str) -> tuple[str, str]:
         """What happened to the changed files, and how to get the values now."""
@@ -286,13 +286,13 @@ class MigrateReport:
             ],
             left=[
                 {
-                    "file": one.source.given,
-                    "variable": one.found.key,
-                    "line": one.found.line,
-                    "looks_like": one.reason,
-                    "why": one.why,
+                    "file": skipped.source.given,
+                    "variable": skipped.found.key,
+                    "line": skipped.found.line,
+                    "looks_like": skipped.reason,
+                    "why": skipped.why,
                 }
-                for one in self._left
+                for skipped in self._left
             ],
             starts=[each for start_advice in self._start_advice for each in start_advice.document()],
         )
@@ -311,9 +311,9 @@ class MigrateReport:
         return Table(list(columns), list(zip(*columns.values(), strict=True)), spare=("FINGERPRINT",))
 
 
-def _is_selectable(one: SkippedValue) -> bool:
+def _is_selectable(skipped: SkippedValue) -> bool:
     """Whether this looks like a secret that an option would take."""
-    return one.reason is not None and not one.fixed and one.why != "--except"
+    return skipped.reason is not None and not skipped.fixed and skipped.why != "--except"
 
 
 def _describe_step_kind(step: MigrationStep) -> str:
@@ -327,5 +327,5 @@ def list_names(keys: Sequence[str]) -> str:
     return join_first(keys, _MAX_NAMES)
 
 
-def _format_names_with(keys: Sequence[str], one: str, many: str) -> str:
-    return f"{list_names(keys)} {one if len(keys) == 1 else many}"
+def _format_names_with(keys: Sequence[str], singular: str, plural: str) -> str:
+    return f"{list_names(keys)} {singular if len(keys) == 1 else plural}"

@@ -41,14 +41,16 @@ def build_list_result(session: Session, journals: Sequence[Journal[FileNote]]) -
     )
 
 
-def locate_runs(which: MigrationSelector, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
+def locate_runs(selector: MigrationSelector, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
     """The same selection, which also finds the migrations of the project around this folder, wherever it was then."""
     if not journals:
-        return which
+        return selector
     checkout = find_checkout(get_real_cwd())
-    which = which._replace(moves=find_moves(journals, checkout))
-    return which._replace(
-        around=frozenset(one.identity for one in select_own(which.locate(journals), checkout, get_real_cwd()))
+    selector = selector._replace(moves=find_moves(journals, checkout))
+    return selector._replace(
+        around=frozenset(
+            journal.identity for journal in select_own(selector.locate(journals), checkout, get_real_cwd())
+        )
     )
 
 
@@ -80,7 +82,7 @@ def build_undo_result(
         "dry_run": dry_run,
         "outcome": f"would-be-{outcome}" if dry_run else outcome,
         "files": [file.given for file in journal.items],
-        "undone": [one._asdict() for one in undone],
+        "undone": [item._asdict() for item in undone],
     }
     began = format_iso_seconds(journal.begun)
     notes = [f"{'Would undo' if dry_run else 'Undid'} migration {format_short_id(journal)} from {began}."]
@@ -93,10 +95,10 @@ def build_undo_result(
             if dry_run
             else f"Finished migration {format_short_id(journal)} of {files} ({values} stored)."
         ]
-    notes += [_explain_kept(one) for one in undone if one.reason is not None]
-    if journal.items[0].moved and any(one.what == "entry" and one.outcome == "removed" for one in undone):
+    notes += [_explain_kept(item) for item in undone if item.reason is not None]
+    if journal.items[0].moved and any(item.what == "entry" and item.outcome == "removed" for item in undone):
         notes.append("Other checkouts of this project share these secrets and lose access to them too.")
-    rows = [("secret" if one.what == "entry" else one.what, one.name, one.outcome) for one in undone]
+    rows = [("secret" if item.what == "entry" else item.what, item.name, item.outcome) for item in undone]
     table = Table(("WHAT", "NAME", "OUTCOME"), rows)
     return Result(lambda: cast("Reverted", document), table=table if undone else None, note=notes)
 
@@ -119,8 +121,8 @@ def build_forget_result(session: Session, journals: Sequence[Journal[FileNote]],
         "runs": [journal.identity for journal in journals],
     }
     backups = "backup of 1 migration" if count == 1 else f"backups of {count} migrations"
-    they = "It" if count == 1 else "They"
-    note = f"Would delete the {backups}." if dry_run else f"Deleted the {backups}. {they} can no longer be undone."
+    pronoun = "It" if count == 1 else "They"
+    note = f"Would delete the {backups}." if dry_run else f"Deleted the {backups}. {pronoun} can no longer be undone."
     return Result(
         lambda: cast("Forgotten", document),
         table=_build_table(journals) if journals and dry_run else None,
@@ -131,10 +133,10 @@ def build_forget_result(session: Session, journals: Sequence[Journal[FileNote]],
 def describe_interrupted(journal: Journal[FileNote]) -> str:
     """A warning about a migration that was interrupted, and about the drafts it left."""
     files = ", ".join(file.path or file.title for file in journal.items)
-    left = list_remaining_drafts(journal)
-    beside = f" ({', '.join(left)} may contain plaintext secrets)" if left else ""
+    drafts = list_remaining_drafts(journal)
+    note = f" ({', '.join(drafts)} may contain plaintext secrets)" if drafts else ""
     return (
-        f"a migration of {files} was interrupted{beside}; finish it with `fw migrate --resume --run "
+        f"a migration of {files} was interrupted{note}; finish it with `fw migrate --resume --run "
         f"{format_short_id(journal)}`, or undo it with `fw migrate --undo --run {format_short_id(journal)}`"
     )
 

@@ -60,23 +60,23 @@ def run(session: Session, options: Options) -> Result[SetUp]:
             setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
         failures = [setup.find_failure() for setup in setups]
     stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]
-    left = [name for setup in setups for name in setup.skipped]
+    skipped = [name for setup in setups for name in setup.skipped]
     failure = next(filter(None, failures), None)
-    new = [name for setup in setups for name in setup.example_only]
+    example_only = [name for setup in setups for name in setup.example_only]
     document = {
         "schema_version": 1,
         "stored": stored,
-        "left_out": left,
-        "example_only": new,
+        "left_out": skipped,
+        "example_only": example_only,
         "dry_run": options.dry_run,
     }
     note: str | tuple[()] = ()
-    if left and failure is None and not (options.dry_run or options.optional or options.names):
+    if skipped and failure is None and not (options.dry_run or options.optional or options.names):
         note = (
-            f"Skipped {', '.join(left)}. "
+            f"Skipped {', '.join(skipped)}. "
             f"Run `{format_profile_command(resolver.manifest, 'setup')}` to enter values later."
         )
-    elif not (left or stored or new) and failure is None:
+    elif not (skipped or stored or example_only) and failure is None:
         is_edited = any(setup.has_edited_files for setup in setups)
         note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
     return Result(lambda: cast("SetUp", document), note=note, failure=failure)
@@ -109,25 +109,27 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     for outcome in outcomes.values():
         if outcome.status is ValueStatus.FAILED and outcome.error is not None and not outcome.is_protected:
             resolver.require({outcome.name: outcome})  # raises: whether there is a value is not known
-    wanted = list(setup.select_missing((apply_dotenv_lines(resolver, outcomes) if has_files else outcomes).values()))
+    to_prompt = list(setup.select_missing((apply_dotenv_lines(resolver, outcomes) if has_files else outcomes).values()))
     advice = None
-    if wanted:
+    if to_prompt:
         from .team_advice import suggest_team_file
 
-        advice = suggest_team_file(session, [outcome.name for outcome in wanted])
+        advice = suggest_team_file(session, [outcome.name for outcome in to_prompt])
         if advice is not None:
             session.output.note(advice)
     may_edit = has_files and not options.dry_run
     try:
-        for number, outcome in enumerate(wanted, 1):
-            setup.set_up_variable(outcome, f"{number} of {len(wanted)}")
+        for number, outcome in enumerate(to_prompt, 1):
+            setup.set_up_variable(outcome, f"{number} of {len(to_prompt)}")
         setup.ask_for_groups(outcomes)
         is_done = may_edit and not (advice and setup.skipped)  # otherwise, empty lines would hide the team's values
         if is_done and not options.names:
-            left = [
-                each for each in wanted if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
+            still_missing = [
+                each for each in to_prompt if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
             ]
-            add_blank_lines(session, resolver, [each.name for each in left if resolver.destination(each.declaration)])
+            add_blank_lines(
+                session, resolver, [each.name for each in still_missing if resolver.destination(each.declaration)]
+            )
     finally:
         if may_edit:
             setup.has_edited_files |= link_lines(session, resolver, [*options.names, *dict(setup.stored)])
@@ -136,7 +138,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names:
-        asked = {outcome.name for outcome in wanted}
+        asked = {outcome.name for outcome in to_prompt}
         setup.report_already_set(
             [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
         )

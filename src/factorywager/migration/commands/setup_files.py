@@ -40,11 +40,11 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
     kept = {}
     for name, outcome in outcomes.items():
         layout = resolver.dotenv.by_name.get(name)
-        home = None if layout is None else layout.find_primary_file(name)
-        if layout is None or home is None or home.lines[name].form != "value":
+        primary_file = None if layout is None else layout.find_primary_file(name)
+        if layout is None or primary_file is None or primary_file.lines[name].form != "value":
             kept[name] = outcome
-        elif not list_used_variables(home.lines[name].text):
-            is_missing = outcome.source == home.path and is_sample(layout, home.lines[name])
+        elif not list_used_variables(primary_file.lines[name].text):
+            is_missing = outcome.source == primary_file.path and is_sample(layout, primary_file.lines[name])
             kept[name] = outcome._replace(status=ValueStatus.MISSING_REQUIRED) if is_missing else outcome
     return kept
 

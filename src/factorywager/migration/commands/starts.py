@@ -60,16 +60,16 @@ class StartAdvice(NamedTuple):
             words.append(f"--profile {profile}")
         elif undeclared is None and plan.treatment is FileTreatment.REPLACE:
             words.append("--env-file {}")
-        before = " ".join([*words, "--"])
-        edits = find_edits(path, variables, "factorywager " + before.replace("{}", quote(file)))
+        prefix = " ".join([*words, "--"])
+        edits = find_edits(path, variables, "factorywager " + prefix.replace("{}", quote(file)))
         start = find_start_command(folder) if _USUAL.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
         where = "" if is_here else os.path.relpath(folder)
         if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
             start = None  # the command is typed here, and that one works only there
-        alone = source.given if file.startswith(_WRANGLER_FILE) else None
-        typed = "fw " + before.replace("{}", quote_argument(source.given or ""))
-        return cls(where, typed, start, edits, undeclared, alone)
+        exclusive_file = source.given if file.startswith(_WRANGLER_FILE) else None
+        command = "fw " + prefix.replace("{}", quote_argument(source.given or ""))
+        return cls(where, command, start, edits, undeclared, exclusive_file)
 
     @property
     def has_project(self) -> bool:

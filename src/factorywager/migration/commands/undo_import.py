@@ -75,31 +75,33 @@ def _undo(
     start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else get_real_cwd()
     checkout = find_checkout(start)._replace(profiles=session.settings.profiles)
     journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
-    which = MigrationSelector(service=options.service, moves=find_moves(journals, checkout))
-    journals = which.select(journals)
-    own = select_own(journals, checkout, start)
-    chosen = _choose_journals(options, journals, own, start)
+    selector = MigrationSelector(service=options.service, moves=find_moves(journals, checkout))
+    journals = selector.select(journals)
+    own_journals = select_own(journals, checkout, start)
+    chosen = _choose_journals(options, journals, own_journals, start)
     if not chosen:
         marked = [file for file in _read_files(checkout, options.files, {}) if file.marks]
         if not (marked and options.all):
             chosen = [_ask_or_fail(session, options, journals, marked)]
     report = UndoReport(session, chosen, dry_run=options.dry_run)
     for journal in chosen:
-        one = which._replace(run=journal.identity)
+        one = selector._replace(run=journal.identity)
         report.add_undone(*session.run(migrations.dry_run_undo(one, force=options.force, prospect=dry_run_state)))
-    known = [path for journal in (*own, *chosen) for path in notes.list_paths(journal)]
+    known = [path for journal in (*own_journals, *chosen) for path in notes.list_paths(journal)]
     files = _read_files(checkout, (), dry_run_state.files, known)
     named = _read_files(checkout, options.files, dry_run_state.files) if options.files else files
     named = [_distrust_marks(_limit_marks(file, options.service), chosen) for file in named]
-    present = [file for file in _read_files(checkout, options.files, {}, known) if file.path in dry_run_state.files]
+    current_files = [
+        file for file in _read_files(checkout, options.files, {}, known) if file.path in dry_run_state.files
+    ]
     changed = report.list_changed()
-    before = {file.path: _distrust_marks(file, chosen) for file in present if file.statements}
+    before = {file.path: _distrust_marks(file, chosen) for file in current_files if file.statements}
     # --force may restore an MCP file whose arguments are in other places than they are now
-    updated = [_select_marks(file, changed) for file in present if not (file.statements or options.force)]
+    updated = [_select_marks(file, changed) for file in current_files if not (file.statements or options.force)]
     wanted = [*named, *updated] if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
     session.run(values.follow(wanted))
-    report.add_commented(present, dry_run_state.files)
+    report.add_commented(current_files, dry_run_state.files)
     writes = _plan_writes(
         session, named, before | {file.path: file for file in updated}, values, dry_run_state, changed
     )
@@ -109,7 +111,7 @@ def _undo(
     absent = {place for place in values.absent if place.ref not in dry_run_state.entries}
     removed = {ref for ref, value in dry_run_state.entries.items() if value is None}
     report.add_remaining(
-        files, writes, removed, absent, [one for one in own if one.identity not in dry_run_state.undone]
+        files, writes, removed, absent, [one for one in own_journals if one.identity not in dry_run_state.undone]
     )
     report.add_unlisted(_find_unlisted(session, checkout, chosen, files, dry_run_state))
     for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
@@ -127,7 +129,7 @@ def _undo(
         _write_files([write for write in writes if write.file.path not in dry_run_state.files], report)
         with line.make_step_progress(session.output) as progress:
             for journal in chosen:
-                one = which._replace(run=journal.identity)
+                one = selector._replace(run=journal.identity)
                 report.add_undone(*session.run(migrations.undo(one, force=options.force, progress=progress)))
         _write_files([write for write in writes if write.file.path in dry_run_state.files], report)
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
@@ -156,23 +158,29 @@ def _read_files(
 
 
 def _choose_journals(
-    options: UndoOptions, journals: Sequence[Journal[FileNote]], own: Sequence[Journal[FileNote]], start: str
+    options: UndoOptions, journals: Sequence[Journal[FileNote]], own_journals: Sequence[Journal[FileNote]], start: str
 ) -> list[Journal[FileNote]]:
     """The migrations to undo, the latest first."""
     if options.files:
         paths = {os.path.realpath(file) for file in options.files}
-        own = [one for one in journals if not paths.isdisjoint(list_known_paths(one))]
-        if own and not options.all:
+        own_journals = [journal for journal in journals if not paths.isdisjoint(list_known_paths(journal))]
+        if own_journals and not options.all:
             MigrationSelector(files=options.files).select(journals)  # each file must have one
     elif not options.all:
-        near = [one for one in journals if belongs_to_folder(one, start)]
-        begun_here = [one for one in journals if one.items[0].folder == start]
-        is_project = any(os.path.dirname(path) == start for one in own for path in one.items[0].manifests)
-        own = own if own and is_project else near or begun_here or own
-    if options.all or not own:
-        return [*reversed(own)]
-    batch = own[-1].items[0].batch
-    return [one for one in reversed(own) if one is own[-1] or (batch and one.items[0].batch == batch)]
+        nearby = [journal for journal in journals if belongs_to_folder(journal, start)]
+        begun_here = [journal for journal in journals if journal.items[0].folder == start]
+        is_project = any(
+            os.path.dirname(path) == start for journal in own_journals for path in journal.items[0].manifests
+        )
+        own_journals = own_journals if own_journals and is_project else nearby or begun_here or own_journals
+    if options.all or not own_journals:
+        return [*reversed(own_journals)]
+    batch = own_journals[-1].items[0].batch
+    return [
+        journal
+        for journal in reversed(own_journals)
+        if journal is own_journals[-1] or (batch and journal.items[0].batch == batch)
+    ]
 
 
 def _ask_or_fail(
@@ -186,7 +194,10 @@ def _ask_or_fail(
     if marked:
         services = {place.ref.service for file in marked for mark in file.marks for place in mark.places}
         others = [
-            path for one in journals if one.items[0].service in services for path in sorted(notes.list_paths(one))
+            path
+            for journal in journals
+            if journal.items[0].service in services
+            for path in sorted(notes.list_paths(journal))
         ]
         elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
         raise NotFoundError(
@@ -272,7 +283,7 @@ def _limit_marks(file: FileWithStandIns, service: str | None) -> FileWithStandIn
     """The file with only the marks of a service, if the user has named one."""
     if service is None:
         return file
-    marks = [mark for mark in file.marks if any(one.ref.service == service for one in mark.places)]
+    marks = [mark for mark in file.marks if any(place.ref.service == service for place in mark.places)]
     return file._replace(
         marks=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
     )
@@ -282,7 +293,7 @@ def _find_unlisted_elsewhere(
     session: Session, checkout: Checkout, files: Sequence[FileWithStandIns]
 ) -> dict[str, list[Ref]]:
     """By store, the entries in the team file and in remote sources for which no file has a line."""
-    lines = {one.line.name for file in files for one in file.statements if one.line}
+    lines = {statement.line.name for file in files for statement in file.statements if statement.line}
     found: dict[str, list[Ref]] = {}
     for project in filter(None, map(checkout.projects.get, checkout.own)):
         with closing(open_resolver(session.operations, project)) as resolver:

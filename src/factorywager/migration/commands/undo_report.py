@@ -66,7 +66,9 @@ class UndoReport:
 
     def add_commented(self, files: Sequence[FileWithStandIns], restored: Mapping[str, bytes | None]) -> None:
         """Note the values that come back into these files as comments."""
-        imported = {(file.path, each.key) for one, _ in self.undone for file in one.items for each in file.entries}
+        imported = {
+            (file.path, each.key) for journal, _ in self.undone for file in journal.items for each in file.entries
+        }
         for file in (each for each in files if each.statements):
             names = list_commented(file.raw, restored[file.path] or b"")
             if names := [name for name in names if (file.path, name) in imported]:
@@ -123,7 +125,7 @@ class UndoReport:
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
         text = "\n".join(fit_line(escape_text(adapt_program_name(line)), 2, STDOUT) for line in lines)
-        status = _INCOMPLETE if any(one["problem"] for one in self._remaining) else 0
+        status = _INCOMPLETE if any(secret["problem"] for secret in self._remaining) else 0
         return Result(self._build_document, text=text, status=status, failure=failure)
 
     def _build_document(self) -> UndoneImport:
@@ -148,15 +150,15 @@ class UndoReport:
             "remaining": self._remaining,
         }
 
-    def _list_items(self, what: str) -> list[tuple[str, UndoneItem]]:
+    def _list_items(self, kind: str) -> list[tuple[str, UndoneItem]]:
         """The last outcome for each file or entry, under the name that the user knows."""
         last: dict[tuple[str, str], tuple[str, UndoneItem]] = {}
         for journal, items in self.undone:
             variables = {each.name: each.key for file in journal.items for each in file.entries}
             for item in items:
-                key = (journal.items[0].service if what == "entry" else "", item.name)
-                if item.what == what and (item.outcome != "untouched" or key not in last):
-                    last[key] = variables[item.name] if what == "entry" else item.name, item
+                key = (journal.items[0].service if kind == "entry" else "", item.name)
+                if item.what == kind and (item.outcome != "untouched" or key not in last):
+                    last[key] = variables[item.name] if kind == "entry" else item.name, item
         return list(last.values())
 
     def _choose_tense(self, done: str, planned: str) -> str:
@@ -166,14 +168,14 @@ class UndoReport:
         files, entries = self._list_items("file"), self._list_items("entry")
         if self.undone:
             count = _count_imports(journal for journal, _ in self.undone)
-            acts = [
+            actions = [
                 f"{verb} {_join(names)}"
                 for outcome, verb in (("restored", "restore"), ("removed", "remove"))
                 if (names := [name for name, item in files if item.outcome == outcome])
                 for verb in [self._choose_tense(outcome, verb)]
             ]
-            what = "the import" if count == 1 else f"{count} imports"
-            yield f"{self._choose_tense('Undid', 'Would undo')} {what}: {'; '.join(acts) or 'no file to restore'}."
+            subject = "the import" if count == 1 else f"{count} imports"
+            yield f"{self._choose_tense('Undid', 'Would undo')} {subject}: {'; '.join(actions) or 'no file to restore'}."
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
                 f"{self._choose_tense('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store "
@@ -241,17 +243,17 @@ class UndoReport:
     @cached_property
     def _stored_before(self) -> set[str]:
         notes = (each for journal, _ in self.undone for file in journal.items for each in file.entries)
-        waiting = {one["name"] for one in self._remaining}  # they have a sentence of their own
-        return {each.name for each in notes if each.state == "unchanged" and each.key not in waiting}
+        pending = {secret["name"] for secret in self._remaining}  # they have a sentence of their own
+        return {each.name for each in notes if each.state == "unchanged" and each.key not in pending}
 
     def _describe_remaining(self) -> Iterator[str]:
         problems: dict[tuple[str | None, str], list[str]] = {}
         unlisted: dict[str, list[str]] = {}
-        for one in self._remaining:
-            if one["problem"] is not None:
-                problems.setdefault((one["file"], one["problem"]), []).append(one["name"])
-            elif one["file"] is None:
-                unlisted.setdefault(one["service"] or "", []).append(one["name"])
+        for secret in self._remaining:
+            if secret["problem"] is not None:
+                problems.setdefault((secret["file"], secret["problem"]), []).append(secret["name"])
+            elif secret["file"] is None:
+                unlisted.setdefault(secret["service"] or "", []).append(secret["name"])
         for (file, problem), names in problems.items():
             yield f"Could not write {', '.join(names)} into {file}: {problem}."
         if problems:
@@ -260,8 +262,10 @@ class UndoReport:
             yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
         for file, names in self._absent.items():
             yield f"{file} refers to secrets that are not in the store: {_join(names)}."
-        waiting = [one["name"] for one in self._remaining if one["file"] is not None and one["problem"] is None]
-        parts = [f"Still only in the store: {_join(waiting)}."] if waiting else []
+        pending = [
+            secret["name"] for secret in self._remaining if secret["file"] is not None and secret["problem"] is None
+        ]
+        parts = [f"Still only in the store: {_join(pending)}."] if pending else []
         if self._earlier:
             parts.append(
                 f"{format_count(self._earlier, 'other import')} {'remains' if self._earlier == 1 else 'remain'}."

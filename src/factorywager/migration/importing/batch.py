@@ -71,8 +71,8 @@ def plan_batch(
     active = [plan for plan in plans if plan.moves]
     members = [plan.target.folder for plan in active if plan.target is not root]
     members = [folder for folder in members if may_include(root.folder, folder)]
-    own = next((plan for plan in active if plan.target is root), None)
-    drafts = {root.folder: draft_manifest(root, own, members=members) if own or members else None}
+    root_plan = next((plan for plan in active if plan.target is root), None)
+    drafts = {root.folder: draft_manifest(root, root_plan, members=members) if root_plan or members else None}
     for plan in active:
         if plan.target is not root:
             is_member = plan.target.folder in members and find_top(root.folder) is None
@@ -104,9 +104,9 @@ def _make_jobs(
             changing = [plan.moves[0]]  # only a manifest changes, and that needs a journal too
         for mode in dict.fromkeys(move.file.mode for move in changing):
             moves = [move for move in changing if move.file.mode == mode]
-            beside = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
-            if beside and target.file is None and target.service != shared:
-                beside += filter(None, [plan_service_record(target.folder, target.service)])
+            side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
+            if side_files and target.file is None and target.service != shared:
+                side_files += filter(None, [plan_service_record(target.folder, target.service)])
             relinked = {
                 (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
             }
@@ -119,7 +119,7 @@ def _make_jobs(
                     [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
                     FileTreatment.REPLACE,
                     provider=context.provider,
-                    beside=beside,
+                    beside=side_files,
                     advice=options_hint
                     if target.file is not None
                     else f"use a separate service for this project (service=NAME), {options_hint}",

@@ -154,8 +154,8 @@ def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -
 def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:
     if file.committed is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
-        more = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
-        yield f"{file.shown} is tracked by git: once you commit this change, your teammates will need fw too{more}"
+        suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
+        yield f"{file.shown} is tracked by git: once you commit this change, your teammates will need fw too{suffix}"
     if file.mode is not None and not all(move.is_reference for move in moves):
         yield f"to use the secrets from {file.shown}, start your app with `fw run --profile {file.mode}`"
     if all(each.name == UNKNOWN for each in layout.loaders):
@@ -193,12 +193,12 @@ def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
     """What the manifest declared before it had ``[dotenv]``, as `init` does, still overrides every dotenv file."""
     governed = {*plan.target.table.variables, *(move.found.key for move in plan.moves)}
     declared = [name for name in plan.target.written.get("secrets", {}) if name not in governed]
-    rivals = {
+    overridden = {
         name: found for name in declared if (found := layout.find_other_files(name, layout.find_primary_file(name)))
     }
-    if rivals and layout.loaders:
-        files = join_names(os.path.relpath(file.path) for found in rivals.values() for file in found)
+    if overridden and layout.loaders:
+        files = join_names(os.path.relpath(file.path) for found in overridden.values() for file in found)
         yield (
-            f"`fw run` overrides {join_names(rivals)} in {files}, because factorywager.toml already declares them; "
+            f"`fw run` overrides {join_names(overridden)} in {files}, because factorywager.toml already declares them; "
             f"remove settings from the manifest to let your dotenv loader set them"
         )

@@ -196,7 +196,7 @@ def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[Import
         if each.reason is None and not each.is_fixed and each.why != PLACEHOLDER:
             plain.setdefault(id(each.file), []).append(each.found)
     files = {id(each.file): each.file for each in candidates}
-    sources = [files[key].source._replace(found=founds, raw=b"") for key, founds in plain.items()]
+    sources = [files[key].source._replace(found=values, raw=b"") for key, values in plain.items()]
     reasons = {id(each.found): each.reason for each in list_skipped_values(sources, secrets)} if secrets else {}
     return [each._replace(reason=each.reason or reasons.get(id(each.found))) for each in candidates]
 

@@ -70,7 +70,7 @@ class EncryptedPlan(NamedTuple):
     @property
     def chosen(self) -> list[ChosenValue]:
         """The variables that are imported."""
-        return [one for job in self.jobs.values() for one in job.chosen]
+        return [value for job in self.jobs.values() for value in job.chosen]
 
 
 def require_flat(file: DecryptedFile) -> ValueFile:
@@ -79,12 +79,12 @@ def require_flat(file: DecryptedFile) -> ValueFile:
     Raises:
         ArgumentValueError: it cannot.
     """
-    given = file.source.given or ""
+    filename = file.source.given or ""
     if not file.is_flat:
         raise ArgumentValueError(
-            f"cannot import {given}: it has nested values, sections or several documents, which are not environment "
+            f"cannot import {filename}: it has nested values, sections or several documents, which are not environment "
             f"variables",
-            hint=f"run `fw migrate {quote_argument(given)}` to copy its values to the store",
+            hint=f"run `fw migrate {quote_argument(filename)}` to copy its values to the store",
         )
     return file.source
 
@@ -109,22 +109,22 @@ def plan_encrypted(
     entries, skipped = EntryNamer(operations, target), list[SkippedVariable]()
     chosen: dict[str | None, list[ChosenValue]] = {}
     for source in sources:
-        given = source.given or ""
-        mode = parse_mode(sops.strip_marker(os.path.basename(given))) or profile
+        filename = source.given or ""
+        mode = parse_mode(sops.strip_marker(os.path.basename(filename))) or profile
         wanted = []
         for found in source.found:
             if found.key in selection.without or (selection.only is not None and found.key not in selection.only):
                 skipped.append(
                     SkippedVariable(source, found, "--except" if found.key in selection.without else "not taken", False)
                 )
-            elif (why := _find_obstacle(found, target)) is not None:
-                skipped.append(SkippedVariable(source, found, why, True))
+            elif (obstacle := _find_obstacle(found, target)) is not None:
+                skipped.append(SkippedVariable(source, found, obstacle, True))
             else:
                 wanted.append(found)
         service = target.name_service(mode)
-        yield from entries.name_all(service, wanted, DotenvFile(given, given, mode, {}))
+        yield from entries.name_all(service, wanted, DotenvFile(filename, filename, mode, {}))
         for found in wanted:
-            if entries.claim(service, entries.get_name(found.key), found.value, given) is not None:
+            if entries.claim(service, entries.get_name(found.key), found.value, filename) is not None:
                 raise ConflictError(
                     f"{found.key} has different values in these files; nothing was imported",
                     hint="import one file at a time, each with its own FACTORYWAGER_PROFILE",
@@ -132,15 +132,15 @@ def plan_encrypted(
             chosen.setdefault(mode, []).append(ChosenValue(source, found, entries.get_name(found.key)))
     profiles = [mode for mode in chosen if mode is not None]
     manifest = declare_variables(target, _draft_declarations(chosen), profiles) if chosen else None
-    beside = [] if manifest is None else [manifest]
-    if beside and target.file is None and target.service != shared:
-        beside += filter(None, [plan_service_record(target.folder, target.service)])
+    side_files = [] if manifest is None else [manifest]
+    if side_files and target.file is None and target.service != shared:
+        side_files += filter(None, [plan_service_record(target.folder, target.service)])
     edit, jobs = PrecomputedEdit(os.urandom(8).hex(), {}), dict[str | None, MigrationJob]()
     advice = "overwrite the stored values (force=True), or skip a variable (without=NAME)"
     for mode, values in chosen.items():
-        own = () if jobs else beside
+        job_side_files = () if jobs else side_files
         jobs[mode] = MigrationJob(
-            target.name_service(mode), values, FileTreatment.REPLACE, beside=own, advice=advice, edit=edit
+            target.name_service(mode), values, FileTreatment.REPLACE, beside=job_side_files, advice=advice, edit=edit
         )
     return EncryptedPlan(target, jobs, skipped, manifest)
 
@@ -152,7 +152,7 @@ def check_encrypted(operations: Operations, plan: EncryptedPlan, warn: Callable[
         ConflictError: it does not.
     """
     for mode, job in plan.jobs.items():
-        values = {one.found.key: one.found.value for one in job.chosen}
+        values = {value.found.key: value.found.value for value in job.chosen}
         yield from check_stored(operations, plan.target.folder, [mode] if mode else [], values, warn)
 
 
@@ -165,8 +165,10 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
         "it is a 1Password reference (op://); store the real value with `fw set`": has_op_reference(found.value),
         "it is a reference (fw://)": is_reference(found.value),
     }
-    if why := next((why for why, applies in checks.items() if applies), found.origin and found.origin.what):
-        return why
+    if obstacle := next(
+        (obstacle for obstacle, applies in checks.items() if applies), found.origin and found.origin.what
+    ):
+        return obstacle
     if declaration is None or target.project is None:
         return None
     if not found.value:
@@ -184,13 +186,13 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
 def _draft_declarations(chosen: Mapping[str | None, Sequence[ChosenValue]]) -> dict[str, dict[str, Any]]:
     by_name: dict[str, dict[str | None, ChosenValue]] = {}
     for mode, values in chosen.items():
-        for one in values:
-            by_name.setdefault(one.found.key, {})[mode] = one
+        for value in values:
+            by_name.setdefault(value.found.key, {})[mode] = value
     drafts: dict[str, dict[str, Any]] = {}
     for name, by_mode in by_name.items():
         entry = next(iter(by_mode.values())).name
         keys = drafts[name] = {} if entry == entry_name(name) else {"name": entry}
-        if not all(one.found.value for one in by_mode.values()):
+        if not all(value.found.value for value in by_mode.values()):
             keys |= {"default": "", "required": False}  # a store holds no empty value, and production takes no default
         elif None not in by_mode:
             keys["required"] = list(by_mode)

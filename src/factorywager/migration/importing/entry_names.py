@@ -39,13 +39,15 @@ class EntryNamer:
         texts = {line.name: line.text for line in file.lines.values() if line.form != "value" and not line.is_shadowed}
         texts |= {found.key: found.value for found in values}
         new = [name for name in texts if name not in self._names]
-        former = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
+        existing_names = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
         spelled = yield from legacy_names.select_own_spellings(self._operations, service, new)
-        former = {name: name for name in spelled} | former
+        existing_names = {name: name for name in spelled} | existing_names
         taken = set(self._names.values())
         for name in new:
             entry = (
-                _find_entry(texts[name], service) or former.get(name) or standard_names.name_for_variable(service, name)
+                _find_entry(texts[name], service)
+                or existing_names.get(name)
+                or standard_names.name_for_variable(service, name)
             )
             self._names[name] = name if entry in taken else entry
             taken.add(self._names[name])
@@ -66,11 +68,11 @@ class EntryNamer:
         as they are.  Those that it does not declare count if their entry exists.
         """
         target = self._target
-        governed, own = set(target.table.variables), target.written.get("secrets", {})
+        governed, declared = set(target.table.variables), target.written.get("secrets", {})
         entries = {
             name: name_shadowed_entry(self._names[name]) if line.is_shadowed else self._names[name]
             for name, line in file.lines.items()
-            if line.form != "value" and name in self._names and (name in governed or name not in own)
+            if line.form != "value" and name in self._names and (name in governed or name not in declared)
         }
         for name in entries.keys() - governed:
             if not (yield from self._operations.exists(Ref(target.name_service(profile), entries[name]))):

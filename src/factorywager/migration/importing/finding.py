@@ -49,9 +49,9 @@ def may_include(root: str, folder: str) -> bool:
     return root == folder or (not is_home(root) and root in list_search_path(folder))
 
 
-def locate_file(given: str) -> str:
+def locate_file(filename: str) -> str:
     """The absolute path under which a file's loaders know it: a link to another dotenv file stands for that one."""
-    path = os.path.join(os.path.realpath(os.path.dirname(given) or os.curdir), os.path.basename(given))
+    path = os.path.join(os.path.realpath(os.path.dirname(filename) or os.curdir), os.path.basename(filename))
     real, top = os.path.realpath(path), find_top(os.path.dirname(path))
     return real if top is not None and is_within(real, top) and is_dotenv_name(os.path.basename(real)) else path
 
@@ -65,11 +65,13 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
     Raises:
         NotFoundError: there are none; the hint names the other dotenv files.
     """
-    own = [path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)]
-    found = list(map(locate_file, own))
-    if not is_home(root) and (own or find_top(root) is not None or is_app(root)):
+    root_files = [
+        path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)
+    ]
+    found = list(map(locate_file, root_files))
+    if not is_home(root) and (root_files or find_top(root) is not None or is_app(root)):
         candidates = [path for path in survey.files if _is_candidate(path, root)]
-        with_files = {os.path.dirname(path) for path in (*own, *candidates)}
+        with_files = {os.path.dirname(path) for path in (*root_files, *candidates)}
         for path in candidates:
             folder = os.path.dirname(path)
             is_wanted = is_app(folder) or find_owner(path, root) not in with_files
@@ -107,8 +109,8 @@ def find_owner(path: str, root: str) -> str:
 
 def is_app(folder: str) -> bool:
     """Whether a folder is a project of its own."""
-    above, name = os.path.split(folder)
-    is_named = name in _APP_NAMES or os.path.basename(above) in _APP_PARENTS
+    parent, name = os.path.split(folder)
+    is_named = name in _APP_NAMES or os.path.basename(parent) in _APP_PARENTS
     return is_named or is_project_folder(folder) or find_manifest_in(folder) is not None
 
 

@@ -48,32 +48,32 @@ def gather_input(
         NotFoundError, CorruptError, AccessDeniedError: there is no file, or one cannot be read.
         ArgumentValueError: a manifest is not valid.
     """
-    here = os.path.realpath(start)
-    project = find_project(here)
-    survey = RepositorySurvey(find_top(here) or (here if project is None else project.root))
+    base_folder = os.path.realpath(start)
+    project = find_project(base_folder)
+    survey = RepositorySurvey(find_top(base_folder) or (base_folder if project is None else project.root))
     sources = {locate_file(source.given or ""): source for source in named}
     if not named:
-        has_own = any(is_within(path, here) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
+        has_own = any(is_within(path, base_folder) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
         if project is not None and not has_own and (project.manifest.dotenvs or project.manifest.members):
-            here = project.directory
-        tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == here]
-        known = [os.path.normpath(os.path.join(here, file)) for table in tables for file in table.files]
-        for path in (yield from find_files(here, survey, known, deadline)):
+            base_folder = project.directory
+        tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == base_folder]
+        known = [os.path.normpath(os.path.join(base_folder, file)) for table in tables for file in table.files]
+        for path in (yield from find_files(base_folder, survey, known, deadline)):
             sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
     owned: dict[str, dict[str, ValueFile]] = {}
     for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
-        owned.setdefault(find_owner(path, here), {})[path] = source
+        owned.setdefault(find_owner(path, base_folder), {})[path] = source
     grouped: dict[str, dict[str, ValueFile]] = {}
-    for folder, own in owned.items():
-        grouped.setdefault(choose_manifest_folder(folder, list(own.values())), {}).update(own)
-    root_folder = _find_root(here, list(grouped))
+    for folder, folder_sources in owned.items():
+        grouped.setdefault(choose_manifest_folder(folder, list(folder_sources.values())), {}).update(folder_sources)
+    root_folder = _find_root(base_folder, list(grouped))
     targets: dict[str, ImportTarget] = {}
     for folder in dict.fromkeys([root_folder, *grouped]):
         taken = [each.service for each in targets.values()]
         targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken)
     folders = []
-    for folder, own in grouped.items():
-        folders.append((targets[folder], (yield from _read_files(targets[folder], own, survey, deadline))))
+    for folder, folder_sources in grouped.items():
+        folders.append((targets[folder], (yield from _read_files(targets[folder], folder_sources, survey, deadline))))
     return ImportInput(targets[root_folder], folders, survey)
 
 
@@ -99,28 +99,32 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
     return found
 
 
-def _find_root(here: str, folders: Sequence[str]) -> str:
+def _find_root(base_folder: str, folders: Sequence[str]) -> str:
     """The folder that gets the apps among these as members."""
     first = folders[0]
-    above = find_project(os.path.dirname(first)) if len(folders) == 1 else None
-    if above is not None and (above.manifest.members or above.manifest.dotenvs):
-        return above.directory if is_app(first) and may_include(above.directory, first) else first
-    is_below = any(may_include(here, folder) for folder in folders)
-    return here if is_below and (here in folders or is_app(here) or find_top(here) or len(folders) > 1) else first
+    parent_project = find_project(os.path.dirname(first)) if len(folders) == 1 else None
+    if parent_project is not None and (parent_project.manifest.members or parent_project.manifest.dotenvs):
+        return parent_project.directory if is_app(first) and may_include(parent_project.directory, first) else first
+    is_below = any(may_include(base_folder, folder) for folder in folders)
+    return (
+        base_folder
+        if is_below and (base_folder in folders or is_app(base_folder) or find_top(base_folder) or len(folders) > 1)
+        else first
+    )
 
 
 def _read_files(
-    target: ImportTarget, own: dict[str, ValueFile], survey: RepositorySurvey, deadline: Deadline
+    target: ImportTarget, folder_sources: dict[str, ValueFile], survey: RepositorySurvey, deadline: Deadline
 ) -> Flow[list[ImportFile]]:
     """The files to import, and those whose lines or loaders matter for them."""
     earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files]
-    weaker = [path.removesuffix(".local") for path in own]
-    sources = dict(own)
+    weaker = [path.removesuffix(".local") for path in folder_sources]
+    sources = dict(folder_sources)
     for path in (*earlier, *weaker):
         if os.path.isfile(path) and os.path.realpath(path) not in {source.path for source in sources.values()}:
             sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
     files = []
     for path, source in sorted(sources.items()):
         committed = yield from read_committed_file(path, deadline)
-        files.append(ImportFile(path, source, survey.find_readers(path), committed, path in own))
+        files.append(ImportFile(path, source, survey.find_readers(path), committed, path in folder_sources))
     return files

@@ -44,8 +44,8 @@ def list_example_only(layout: DotenvLayout) -> Iterator[tuple[str, str, list[str
         sample = layout.read_file(example)
         if sample is None or not os.path.lexists(path):
             continue
-        beside = [file for file in layout.files if os.path.dirname(file.path) == os.path.dirname(path)]
-        known = {*layout.table.variables, *(name for file in beside if file.mode is None for name in file.lines)}
+        siblings = [file for file in layout.files if os.path.dirname(file.path) == os.path.dirname(path)]
+        known = {*layout.table.variables, *(name for file in siblings if file.mode is None for name in file.lines)}
         if names := [name for name in sample.lines if name not in known]:
             yield path, example, names
 
@@ -84,10 +84,10 @@ def plan_links(
     parts = {part for file in files for line in file.lines.values() for part in list_used_variables(line.text)}
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
     is_linked = any(line.form != "value" for file in untracked for line in file.lines.values())
-    off = {name for file in untracked for name in (*file.disabled, *(file.lines if is_linked else ()))} - {*wanted}
+    disabled = {name for file in untracked for name in (*file.disabled, *(file.lines if is_linked else ()))} - {*wanted}
     texts: dict[str, dict[str, str]] = {}
     for name, value in stored.items() if untracked else ():
-        if name in off or not _has_only_samples(layout, name, files, untracked):
+        if name in disabled or not _has_only_samples(layout, name, files, untracked):
             continue
         file = next((each for each in untracked if name in {*each.lines, *each.disabled}), untracked[0])
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
@@ -128,8 +128,8 @@ def _has_only_samples(
     layout: DotenvLayout, name: str, files: Sequence[DotenvFile], untracked: Sequence[DotenvFile]
 ) -> bool:
     """Whether no line of a variable is `import`'s or the user's own; a tracked file only has defaults."""
-    own = {file.path for file in untracked}
-    lines = [(file.path in own, file.lines[name]) for file in files if name in file.lines]
+    untracked_paths = {file.path for file in untracked}
+    lines = [(file.path in untracked_paths, file.lines[name]) for file in files if name in file.lines]
     return all(line.form == "value" and (not is_own or is_sample(layout, line)) for is_own, line in lines)
 
 

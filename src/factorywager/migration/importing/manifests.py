@@ -42,9 +42,9 @@ def draft_manifest(
     if added := [each for each in new if each not in listed]:
         project["members"] = [*listed, *added]
 
-    def edit(text: str, below: tuple[str, ...]) -> str:
-        text = set_keys(text, (*below, "project"), project)
-        return _add_secrets(text, below, plan) if plan is not None and plan.moves else text
+    def edit(text: str, table_path: tuple[str, ...]) -> str:
+        text = set_keys(text, (*table_path, "project"), project)
+        return _add_secrets(text, table_path, plan) if plan is not None and plan.moves else text
 
     return _edit_manifest(target, edit)
 
@@ -57,23 +57,23 @@ def declare_variables(
     Raises:
         ConflictError: the manifest is written in a form that cannot be changed.
     """
-    own = target.written.get("secrets", {})
-    new = {name: keys for name, keys in declarations.items() if name not in own}
+    declared = target.written.get("secrets", {})
+    new = {name: keys for name, keys in declarations.items() if name not in declared}
 
-    def edit(text: str, below: tuple[str, ...]) -> str:
-        text = _add_profiles(text, below, target, profiles)
+    def edit(text: str, table_path: tuple[str, ...]) -> str:
+        text = _add_profiles(text, table_path, target, profiles)
         if new and "dotenv" in target.written and "variables" not in target.written["dotenv"]:
-            text = set_keys(text, (*below, "dotenv"), {"variables": list(own)})
-        return add_declarations(text, new, below, compact=True) if new else text
+            text = set_keys(text, (*table_path, "dotenv"), {"variables": list(declared)})
+        return add_declarations(text, new, table_path, compact=True) if new else text
 
     return _edit_manifest(target, edit)
 
 
 def _edit_manifest(target: ImportTarget, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
     file = target.file
-    text, below = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
+    text, table_path = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
     try:
-        text = edit(text, below)
+        text = edit(text, table_path)
         if file is None and os.path.isfile(os.path.join(target.folder, TEAM_FILE)):
             text = add_team_source(text)
     except UneditableManifestError as error:
@@ -93,16 +93,16 @@ def _begin_manifest(target: ImportTarget) -> str:
     return f"{_HEAD}[project]\nname = {format_toml_value(name)}\n{service}"
 
 
-def _add_profiles(text: str, below: tuple[str, ...], target: ImportTarget, profiles: Sequence[str | None]) -> str:
+def _add_profiles(text: str, table_path: tuple[str, ...], target: ImportTarget, profiles: Sequence[str | None]) -> str:
     for profile in dict.fromkeys(profiles):
         if profile is not None and profile not in target.written.get("profiles", {}):
-            text = set_keys(text, (*below, "profiles", profile), {"inherits": ["default"]})
+            text = set_keys(text, (*table_path, "profiles", profile), {"inherits": ["default"]})
     return text
 
 
-def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
+def _add_secrets(text: str, table_path: tuple[str, ...], plan: FolderPlan) -> str:
     target, table = plan.target, plan.table
-    own, before = target.written.get("secrets", {}), target.written.get("dotenv")
+    declared, before = target.written.get("secrets", {}), target.written.get("dotenv")
     declarations = _draft_declarations(plan)
     keys: dict[str, Any] = {
         "files": list(table.files),
@@ -110,17 +110,19 @@ def _add_secrets(text: str, below: tuple[str, ...], plan: FolderPlan) -> str:
         "others": list(table.others),
         "hides": list(table.hides),
     }
-    if "variables" in (before or {}) or (before is None and own):  # what is declared already behaves as it did
+    if "variables" in (before or {}) or (before is None and declared):  # what is declared already behaves as it did
         keys["variables"] = list(dict.fromkeys([*(before or {}).get("variables", ()), *declarations]))
-    text = _add_profiles(text, below, target, [move.file.mode for move in plan.moves])
+    text = _add_profiles(text, table_path, target, [move.file.mode for move in plan.moves])
     text = set_keys(
-        text, (*below, "dotenv"), {key: setting for key, setting in keys.items() if setting or key in (before or {})}
+        text,
+        (*table_path, "dotenv"),
+        {key: setting for key, setting in keys.items() if setting or key in (before or {})},
     )
     for name, setting in declarations.items():
-        if name in own and bool(own[name].get("expand")) != ("expand" in setting):
-            text = set_keys(text, (*below, "secrets", name), {"expand": "expand" in setting})
-    new = {name: setting for name, setting in declarations.items() if name not in own}
-    return add_declarations(text, new, below, compact=True) if new else text
+        if name in declared and bool(declared[name].get("expand")) != ("expand" in setting):
+            text = set_keys(text, (*table_path, "secrets", name), {"expand": "expand" in setting})
+    new = {name: setting for name, setting in declarations.items() if name not in declared}
+    return add_declarations(text, new, table_path, compact=True) if new else text
 
 
 def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:

@@ -71,12 +71,12 @@ def _check_loaders(
                 yield caveat.text
     if file.path.endswith(".local") and layout.loaders:
         weaker = file.path.removesuffix(".local")
-        own = {each.name for each in file.loaders}
-        theirs = {each.name for other in files if other.path == weaker for each in other.loaders}
+        own_loaders = {each.name for each in file.loaders}
+        weaker_loaders = {each.name for other in files if other.path == weaker for each in other.loaders}
         is_set = any(each.path == weaker for each in layout.find_other_files(name, None))
         cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
-        if is_set and theirs and (not own or (cannot_refer and not theirs <= own)):
-            title = LOADERS[min(theirs - own)].title
+        if is_set and weaker_loaders and (not own_loaders or (cannot_refer and not weaker_loaders <= own_loaders)):
+            title = LOADERS[min(weaker_loaders - own_loaders)].title
             yield f"{title} reads only {os.path.relpath(weaker)}, which also sets it, and would get this value instead"
 
 
@@ -102,5 +102,5 @@ def _check_template(candidate: ImportCandidate, layout: DotenvLayout, *, is_shad
     if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
         yield f"it mixes a secret with other variables; {advice}"
     for part in sorted(collect_dependencies(layout, candidate.reading.parts)):
-        if layout.loaders and (rivals := layout.find_other_files(part, layout.find_primary_file(part))):
-            yield f"it is built from {part}, which {os.path.relpath(rivals[0].path)} also sets; {advice}"
+        if layout.loaders and (other_files := layout.find_other_files(part, layout.find_primary_file(part))):
+            yield f"it is built from {part}, which {os.path.relpath(other_files[0].path)} also sets; {advice}"

@@ -93,10 +93,10 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
             f"cannot read {values[0].name} from 1Password: the 1Password CLI (op) was not found in PATH",
             hint="install it (https://developer.1password.com/docs/cli) and sign in, then run this command again",
         )
-    read: dict[str, str] = {}
+    resolved: dict[str, str] = {}
     for each in values:
         for reference in each.references:
-            if reference in read:
+            if reference in resolved:
                 continue
             result = yield from run_user_program(
                 ["op", "read", "--no-newline", reference], timeout, at_terminal=at_terminal
@@ -104,24 +104,25 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
             if result.status:
                 raise _explain_failure(each.name, reference, result.status, result.errors)
             try:
-                read[reference] = result.output.decode()
+                resolved[reference] = result.output.decode()
             except UnicodeDecodeError:
                 raise CorruptError(
                     f"the value of {each.name} in 1Password is not UTF-8 text",
                     hint=f"add `--except {each.name}` to import the other secrets",
                 ) from None
     filled = [
-        each._replace(value=OP_REFERENCE.sub(lambda at: read[at[at.lastgroup or 0]], each.text)) for each in values
+        each._replace(value=OP_REFERENCE.sub(lambda match: resolved[match[match.lastgroup or 0]], each.text))
+        for each in values
     ]
     return [_check_value(each) for each in filled]
 
 
-def _check_value(read: OpValue) -> OpValue:
-    if not read.value:
-        return read._replace(value=None, problem="its field in 1Password is empty")
-    if read.value.startswith(("op://", "fw://")):
-        return read._replace(value=None, problem="its field in 1Password contains another reference")
-    return read
+def _check_value(op_value: OpValue) -> OpValue:
+    if not op_value.value:
+        return op_value._replace(value=None, problem="its field in 1Password is empty")
+    if op_value.value.startswith(("op://", "fw://")):
+        return op_value._replace(value=None, problem="its field in 1Password contains another reference")
+    return op_value
 
 
 def _read_written(file: ImportFile, found: FoundValue) -> str:

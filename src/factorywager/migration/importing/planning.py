@@ -161,9 +161,9 @@ class _FolderPlanner:
         """Plan the values of one file, and the lines that an earlier import left in it."""
         indexed = next(each for each in self._layout.imported if each.path == file.path)
         service = self._target.name_service(file.mode or self._context.profile)
-        own = [each for each in self._candidates if each.file is file]
-        self._left += [each for each in own if not each.is_wanted]
-        wanted = [each for each in own if each.is_wanted]
+        file_candidates = [each for each in self._candidates if each.file is file]
+        self._left += [each for each in file_candidates if not each.is_wanted]
+        wanted = [each for each in file_candidates if each.is_wanted]
         yield from self._entries.name_all(service, [each.found for each in wanted], indexed)
         for candidate in wanted:
             if is_reference(candidate.found.value):
@@ -188,7 +188,7 @@ class _FolderPlanner:
 
     def finish(self) -> FolderPlan:
         """The plan, once all files are planned."""
-        order = {file.path: at for at, file in enumerate(self._files)}
+        order = {file.path: index for index, file in enumerate(self._files)}
         moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
         stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
         layout = DotenvLayout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
@@ -238,20 +238,20 @@ class _FolderPlanner:
             value = template and Expander(self._original, {}, self._plain.get).read(name)
             found = found._replace(value=template or "")
         entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
-        why = find_reason_to_stay(
+        stay_reason = find_reason_to_stay(
             candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed
         )
-        if why is None and not is_shadowed:
-            why = self._entries.claim(service, entry, found.value, file.shown)
-        if why is None and not value:
-            why = "it mixes a secret with other variables; move the secret to a separate variable"
-        if why is None and value:
+        if stay_reason is None and not is_shadowed:
+            stay_reason = self._entries.claim(service, entry, found.value, file.shown)
+        if stay_reason is None and not value:
+            stay_reason = "it mixes a secret with other variables; move the secret to a separate variable"
+        if stay_reason is None and value:
             choice = self._choose_form(indexed, name, value)
             if choice.form == "value":
                 choice = self._override_other_files(indexed, name, value, choice)
-            why = choice.reason if choice.form == "value" else None
-        if why is not None or not value:
-            self._left.append(candidate._replace(why=why or "", is_fixed=True))
+            stay_reason = choice.reason if choice.form == "value" else None
+        if stay_reason is not None or not value:
+            self._left.append(candidate._replace(why=stay_reason or "", is_fixed=True))
             return
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)

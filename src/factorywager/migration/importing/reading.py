@@ -134,11 +134,11 @@ def list_dependents(readings: Mapping[str, LineReading], names: Collection[str])
     for name, reading in readings.items():
         for part in reading.parts:
             users.setdefault(part, []).append(name)
-    found, waiting = set[str](), list(names)
-    while waiting:
-        new = [name for name in users.pop(waiting.pop(), ()) if name not in found]
+    found, pending = set[str](), list(names)
+    while pending:
+        new = [name for name in users.pop(pending.pop(), ()) if name not in found]
         found.update(new)
-        waiting += new
+        pending += new
     return found
 
 

@@ -30,26 +30,28 @@ def replace_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
         starts = [_find_line_start(raw, place.begin) for place in commented]
         starts += [end.end() for place in found.other_places for end in _NEWLINE.finditer(raw, place.begin, place.end)]
         edits += [(start, start, b"# ") for start in starts]
-    parts, at = [], 0
+    parts, offset = [], 0
     for begin, end, new in sorted(edits):
-        parts += [raw[at:begin], new]
-        at = end
-    return add_header(b"".join([*parts, raw[at:]])) if edits else raw
+        parts += [raw[offset:begin], new]
+        offset = end
+    return add_header(b"".join([*parts, raw[offset:]])) if edits else raw
 
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     """The file with new comments or references for these variables; one without a line gets it at the end."""
     text = raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")  # a comment may be in Latin-1
     lacking = texts.keys() - index_lines(text).keys()
-    for at in sorted((at for name, at in list_disabled(text).items() if name in lacking), reverse=True):
-        text = text[:at] + text[at:].lstrip("# \t")  # it keeps its place, since later lines may be built from it
+    for offset in sorted((offset for name, offset in list_disabled(text).items() if name in lacking), reverse=True):
+        text = text[:offset] + text[offset:].lstrip(
+            "# \t"
+        )  # it keeps its place, since later lines may be built from it
     lines, newline = index_lines(text), "\r\n" if "\r\n" in text else "\n"
-    parts, at = [], 0
+    parts, offset = [], 0
     for line in sorted((lines[name] for name in texts if name in lines), key=lambda line: line.span):
         glue = " " if text.startswith("#", line.span[1]) else ""
-        parts += [text[at : line.span[0]], _format_line(line.name, texts[line.name], exported=line.exported), glue]
-        at = line.span[1]
-    rewritten = "".join([*parts, text[at:]])
+        parts += [text[offset : line.span[0]], _format_line(line.name, texts[line.name], exported=line.exported), glue]
+        offset = line.span[1]
+    rewritten = "".join([*parts, text[offset:]])
     added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
     if added and rewritten and not rewritten.endswith(("\n", "\r")):
         rewritten += newline
@@ -62,7 +64,7 @@ def _format_line(name: str, text: str, *, exported: bool) -> str:
     return f"{'' if text.startswith('$') else '# '}{'export ' if exported else ''}{name}={text}"
 
 
-def _find_line_start(raw: bytes, at: int) -> int:
-    start = raw.rfind(b"\n", 0, at) + 1
-    start = max(start, raw.rfind(b"\r", start, at) + 1)
+def _find_line_start(raw: bytes, offset: int) -> int:
+    start = raw.rfind(b"\n", 0, offset) + 1
+    start = max(start, raw.rfind(b"\r", start, offset) + 1)
     return start or len(BOM_UTF8) * raw.startswith(BOM_UTF8)

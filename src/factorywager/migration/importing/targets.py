@@ -127,7 +127,11 @@ def find_target(
 
 
 def _choose_service(
-    folder: str, sources: Sequence[ValueFile], above: Project | None, services: ServiceDefaults, taken: Collection[str]
+    folder: str,
+    sources: Sequence[ValueFile],
+    parent_project: Project | None,
+    services: ServiceDefaults,
+    taken: Collection[str],
 ) -> str:
     known = ProjectServices.of([os.path.join(folder, ".env")], services.journals)
     service = services.default
@@ -138,20 +142,26 @@ def _choose_service(
                 drafts.add_value_file(source, example=False)
         service = drafts.guess_service() or known.proposed or service
         if service in (known.own, services.default):
-            part = (
-                name_subproject_service(above.manifest, folder)
-                if above and may_include(above.directory, folder)
+            subproject_service = (
+                name_subproject_service(parent_project.manifest, folder)
+                if parent_project and may_include(parent_project.directory, folder)
                 else None
             )
-            service = part or known.own or services.default
-    others = {*taken, *(() if above is None else [above.manifest.service, *_list_members(above, folder)])}
-    parts = [re.sub(r"[^a-z0-9_-]+", "-", part.lower()) for part in reversed(folder.split(os.sep))]
+            service = subproject_service or known.own or services.default
+    others = {
+        *taken,
+        *(() if parent_project is None else [parent_project.manifest.service, *_list_members(parent_project, folder)]),
+    }
+    parts = [
+        re.sub(r"[^a-z0-9_-]+", "-", subproject_service.lower())
+        for subproject_service in reversed(folder.split(os.sep))
+    ]
     while service in others:
         service = f"{service}.{parts.pop(0) or 'app'}"
     return service
 
 
-def _list_members(project: Project, besides: str) -> list[str]:
+def _list_members(project: Project, excluded: str) -> list[str]:
     """The services of a project's members."""
-    folders = [each for each in project.manifest.members if each != besides and os.path.isdir(each)]
+    folders = [each for each in project.manifest.members if each != excluded and os.path.isdir(each)]
     return [member.manifest.service for member in map(find_project, folders) if member is not None]

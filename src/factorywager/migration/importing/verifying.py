@@ -41,14 +41,14 @@ def check_contents(plan: FolderPlan) -> None:
         index = index_lines(decode_file_text(file.source.raw))
         lines = {name: line for name, line in index.items() if line.form == "reference"}
         earlier = {move.found.key: move.delivered for move in moves if not move.is_new}
-        given = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
+        environment = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
         before = earlier | {found.key: found.value for found in file.source.found}
         if b"${" in file.source.raw:  # those values were read with this process's variables
-            before |= dotenv.read_values(file.source.raw, file.shown, given)
+            before |= dotenv.read_values(file.source.raw, file.shown, environment)
         for move in moves:
-            given[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
-        now = {**given, **dotenv.read_values(after, file.shown, given)}
-        if changed := [name for name, value in before.items() if now.get(name) != value]:
+            environment[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
+        actual = {**environment, **dotenv.read_values(after, file.shown, environment)}
+        if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
                 f"moving the secrets would change the value of {changed[0]} in {file.shown}; nothing was imported",
                 hint=f"move {changed[0]} below the variables that it is built from, or exclude those with --except",
@@ -132,8 +132,10 @@ def _simulate_delivery(
     try:
         names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.by_name]
         # Each secret is checked in its own folder, and all apps together at the root.
-        above = {name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables}
-        request = DeliveryRequest({}, warn, admits=lambda name: name not in above)
+        parent_variables = {
+            name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables
+        }
+        request = DeliveryRequest({}, warn, admits=lambda name: name not in parent_variables)
         delivery = DotenvDelivery(resolver, request._replace(serves_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
@@ -146,10 +148,12 @@ def _simulate_delivery(
             pass  # it was missing before the import, too
         finally:
             values = reveal_and_wipe(outcomes)
-        own = InheritedEnvironment(os.environ, project).own
-        if missing := [name for name in missing if name not in own]:
+        inherited = InheritedEnvironment(os.environ, project).own
+        if missing := [name for name in missing if name not in inherited]:
             warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
-        yield from delivery.compute_variables({name: value for name, value in values.items() if name not in above})
+        yield from delivery.compute_variables(
+            {name: value for name, value in values.items() if name not in parent_variables}
+        )
     finally:
         resolver.close()
     return delivery.variables, manifest.declarations.keys() - set(names)

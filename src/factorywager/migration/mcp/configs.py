@@ -161,20 +161,22 @@ def is_mcp_file(path: str) -> bool:
     return is_vscode or _MARK.search(raw) is not None
 
 
-def parse_config(raw: bytes, given: str, *, is_toml: bool | None = None) -> McpConfig:
+def parse_config(raw: bytes, filename: str, *, is_toml: bool | None = None) -> McpConfig:
     """Parse a file.
 
     Raises:
         CorruptError: it is not valid JSON or TOML, or not an object.
     """
-    document = Document(raw, given)
-    is_toml = toml.recognizes(given) if is_toml is None else is_toml
-    agent = "codex" if is_toml else _match_name(given)[1] or _match_name(os.path.realpath(given))[1] or OTHER_AGENT
+    document = Document(raw, filename)
+    is_toml = toml.recognizes(filename) if is_toml is None else is_toml
+    agent = (
+        "codex" if is_toml else _match_name(filename)[1] or _match_name(os.path.realpath(filename))[1] or OTHER_AGENT
+    )
     if is_toml or not document.text.strip():
-        return McpConfig(given, agent, document.text, is_toml, toml.parse_document(document))
+        return McpConfig(filename, agent, document.text, is_toml, toml.parse_document(document))
     if not isinstance(json_text.parse_json(document)[0], dict):  # also explains a syntax error
-        raise CorruptError(f"{given}: expected a JSON object", hint="fix the file, then try again")
-    return McpConfig(given, agent, document.text, False, load_json(document.text))
+        raise CorruptError(f"{filename}: expected a JSON object", hint="fix the file, then try again")
+    return McpConfig(filename, agent, document.text, False, load_json(document.text))
 
 
 def list_project_configs(folder: str) -> list[str]:
@@ -188,11 +190,11 @@ def _match_name(path: str) -> tuple[str, str | None]:
     return name, _AGENTS.get(name)
 
 
-def _list_servers(root: object, above: KeyPath, prefix: str) -> Iterator[McpServerEntry]:
+def _list_servers(root: object, parent_path: KeyPath, prefix: str) -> Iterator[McpServerEntry]:
     for keys in _TABLES:
         table = root
         for key in keys:
             table = table.get(key) if isinstance(table, dict) else None
         for name, entry in table.items() if isinstance(table, dict) else ():
             if isinstance(entry, dict) and (*keys, name) not in _TABLES:
-                yield McpServerEntry(make_display_key(prefix + name), (*above, *keys, name), entry)
+                yield McpServerEntry(make_display_key(prefix + name), (*parent_path, *keys, name), entry)

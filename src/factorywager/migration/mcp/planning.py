@@ -63,8 +63,8 @@ def plan_mcp_import(
     left = [token for token in tokens if token.problem is not None]
     if not moved:
         return McpPlan(config, service, (), left, None)
-    form = registry.by_name("toml" if config.is_toml else "json")
-    source = ValueFile(config.given, os.path.realpath(config.given), form, raw, ())
+    file_format = registry.by_name("toml" if config.is_toml else "json")
+    source = ValueFile(config.given, os.path.realpath(config.given), file_format, raw, ())
     taken |= {each.text for each in list_references(config)}
     chosen, values = [], {}
     changes: dict[KeyPath, list[tuple[McpToken, str]]] = {}  # by server
@@ -79,7 +79,9 @@ def plan_mcp_import(
         values[reference] = token.value
         chosen.append(ChosenValue(source, FoundValue(token.label + name[len(first) :], token.value), name))
         changes.setdefault(find_server_path(servers, token.path), []).append((token, reference))
-    new = config.edit_servers({path: partial(_wrap_tokens, path, own, launcher) for path, own in changes.items()})
+    new = config.edit_servers(
+        {path: partial(_wrap_tokens, path, server_changes, launcher) for path, server_changes in changes.items()}
+    )
     _check_servers(config, new, values)
     advice = "overwrite the stored value (force=True), or use a separate service for this file (service=NAME)"
     edit = PrecomputedEdit(batch, {source.path or "": new.encode(raw)})

@@ -29,14 +29,14 @@ def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> by
         ConflictError: a reference is gone, so its value would be lost.
         CorruptError: the file is no longer valid.
     """
-    old, new, present = (parse_config(raw, file.title, is_toml=file.format == "toml") for raw in (before, after, now))
+    old, new, current = (parse_config(raw, file.title, is_toml=file.format == "toml") for raw in (before, after, now))
     values = {each.text: value for each, _, value in _find_originals(new, old) if value != each.text}
-    if values.keys() - {each.text for each in list_references(present)}:
+    if values.keys() - {each.text for each in list_references(current)}:
         raise ConflictError(
             f"{file.title} no longer refers to every imported secret; nothing was undone",
             hint="run `fw migrate --forget FILE`, then `fw import --undo --all FILE` to write back the remaining ones",
         )
-    return restore_values(present, values).encode(now)
+    return restore_values(current, values).encode(now)
 
 
 def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[WrappedReference, KeyPath, str]]:
@@ -60,10 +60,10 @@ def read_mcp_files(
     files = []
     paths = [] if named else [path for each in checkout.own for path in list_project_configs(each)]
     paths[:0] = filter(is_mcp_file, named or known)
-    for path, given in {os.path.realpath(path): path for path in paths}.items():
+    for path, filename in {os.path.realpath(path): path for path in paths}.items():
         with suppress(CorruptError):  # it must not stand in the way of undoing other files
             raw = contents.get(path) or drafts.read(path) or b""
-            config, marks = parse_config(raw, given), []
+            config, marks = parse_config(raw, filename), []
             for number, each in enumerate(list_references(config)):
                 place = _locate_entry(each)
                 # A cloned file can refer to any secret.

@@ -99,8 +99,8 @@ def wrap_server(config: McpConfig, path: KeyPath, changed: Sequence[KeyPath], la
     else:
         config = _insert_words(config, server, 1, [*_START, *launcher.options, *options, "--", server.words[0]])
         config = _set_string(config, server.locate_word(0), launcher.program)
-    present = server.entry.get("env_vars", [])
-    if missing := [name for name in launcher.forwarded if name not in present and name not in server.env]:
+    forwarded = server.entry.get("env_vars", [])
+    if missing := [name for name in launcher.forwarded if name not in forwarded and name not in server.env]:
         config = _insert_strings(config, (*path, "env_vars"), 0, missing)
     for name, value in (launcher.env or {}).items():
         if name not in server.env:

@@ -40,29 +40,29 @@ class SuggestedEdit(NamedTuple):
     line: str
 
 
-def find_edits(path: str, variables: Sequence[str], before: str) -> list[SuggestedEdit]:
+def find_edits(path: str, variables: Sequence[str], prefix: str) -> list[SuggestedEdit]:
     """Look through the folder of a dotenv file.  Files that cannot be read are ignored.
 
     Args:
         path: the file's, absolute.
         variables: those whose values have left it.
-        before: the words that give a program the values: ``fw run --``.
+        prefix: the words that give a program the values: ``fw run --``.
     """
     directory, file = os.path.split(path)
     folder = ProjectFolder(directory)
     edits = [
         *_edit_compose(folder, file, variables),
         *_edit_devcontainer(folder, file, variables),
-        *_edit_debuggers(folder, file, before),
+        *_edit_debuggers(folder, file, prefix),
         *_edit_task_runners(folder, variables),
-        *_edit_direnv(folder, file, before),
+        *_edit_direnv(folder, file, prefix),
     ]
     by_file: dict[str, list[SuggestedEdit]] = {}
     for name, within, line in dict.fromkeys(edits):
         shown = os.path.relpath(os.path.join(directory, name))
         by_file.setdefault(name, []).append(SuggestedEdit(shown, within, redact_secrets(line.strip())))
     # the first of each file before the second of any, as users may see only a few
-    return [each for several in zip_longest(*by_file.values()) for each in several if each is not None]
+    return [each for row in zip_longest(*by_file.values()) for each in row if each is not None]
 
 
 def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
@@ -96,17 +96,17 @@ def _edit_devcontainer(folder: ProjectFolder, file: str, variables: Sequence[str
             yield SuggestedEdit(name, None, line)
 
 
-def _edit_debuggers(folder: ProjectFolder, file: str, before: str) -> Iterator[SuggestedEdit]:
+def _edit_debuggers(folder: ProjectFolder, file: str, prefix: str) -> Iterator[SuggestedEdit]:
     name = os.path.join(".vscode", "launch.json")
-    for within, line in files.list_launch_edits(folder.read_json(name), file, split(before)):
+    for within, line in files.list_launch_edits(folder.read_json(name), file, split(prefix)):
         yield SuggestedEdit(name, within, line)
 
 
-def _edit_direnv(folder: ProjectFolder, file: str, before: str) -> Iterator[SuggestedEdit]:
+def _edit_direnv(folder: ProjectFolder, file: str, prefix: str) -> Iterator[SuggestedEdit]:
     text = folder.read_text(".envrc")
     paths = [os.path.normpath((found["path"] or ".env").strip("\"'")) for found in _DIRENV.finditer(text)]
-    if file in paths and not _DIRENV_EDITED.search(text) and "--env-file" not in before:
-        export = before.replace(" run", " export --secrets", 1).removesuffix(" --")
+    if file in paths and not _DIRENV_EDITED.search(text) and "--env-file" not in prefix:
+        export = prefix.replace(" run", " export --secrets", 1).removesuffix(" --")
         yield SuggestedEdit(".envrc", None, f'eval "$({export})"')
 
 

@@ -29,19 +29,19 @@ _PYTHON: Final = ("python", "debugpy")
 _FOLDER: Final = ("${workspaceFolder}/", "${workspaceRoot}/", "./")
 
 
-def list_launch_edits(document: Mapping[str, Any], file: str, before: Sequence[str]) -> Iterator[tuple[str, str]]:
+def list_launch_edits(document: Mapping[str, Any], file: str, prefix: Sequence[str]) -> Iterator[tuple[str, str]]:
     """The configurations of a launch.json that read an env file, and the line that each needs.
 
     Args:
         file: as seen from the folder that is opened.
-        before: the words to put before a program.
+        prefix: the words to put before a program.
     """
-    every = document.get("configurations")
-    for config in every if isinstance(every, list) else ():
+    configurations = document.get("configurations")
+    for config in configurations if isinstance(configurations, list) else ():
         if isinstance(config, dict) and config.get("request") == "launch" and _reads_env_file(config, file):
             name = str(config.get("name", ""))
             if config.get("type") in _NODE and config.get("runtimeExecutable") not in ("fw", "factorywager"):
-                yield name, _format_runtime_line(config, before)
+                yield name, _format_runtime_line(config, prefix)
             elif config.get("type") not in _NODE:
                 yield name, f'"envFile": "${{workspaceFolder}}/{SERVED_FILE}"'
 
@@ -53,10 +53,14 @@ def _reads_env_file(config: Mapping[str, Any], file: str) -> bool:
     return any(path == file or path in [f"{folder}{file}" for folder in _FOLDER] for path in paths)
 
 
-def _format_runtime_line(config: Mapping[str, Any], before: Sequence[str]) -> str:
-    own = config.get("runtimeArgs")
-    args = [*before[1:], str(config.get("runtimeExecutable") or "node"), *(own if isinstance(own, list) else ())]
-    return f'"runtimeExecutable": {json.dumps(before[0])}, "runtimeArgs": {json.dumps(args, ensure_ascii=False)}'
+def _format_runtime_line(config: Mapping[str, Any], prefix: Sequence[str]) -> str:
+    runtime_args = config.get("runtimeArgs")
+    args = [
+        *prefix[1:],
+        str(config.get("runtimeExecutable") or "node"),
+        *(runtime_args if isinstance(runtime_args, list) else ()),
+    ]
+    return f'"runtimeExecutable": {json.dumps(prefix[0])}, "runtimeArgs": {json.dumps(args, ensure_ascii=False)}'
 
 
 def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Sequence[str]) -> str | None:
@@ -68,10 +72,10 @@ def find_devcontainer_edit(document: Mapping[str, Any], file: str, variables: Se
         file: in the folder that is opened.
     """
     config = {} if "dockerComposeFile" in document else document
-    given, own = config.get("runArgs"), config.get("containerEnv")
-    words = [part for each in (given if isinstance(given, list) else ()) for part in str(each).split("=", 1)]
+    run_args, container_env = config.get("runArgs"), config.get("containerEnv")
+    words = [part for each in (run_args if isinstance(run_args, list) else ()) for part in str(each).split("=", 1)]
     paths = [path for option, path in pairwise(words) if option == "--env-file"]
-    missing = [each for each in variables if not (isinstance(own, dict) and each in own)]
+    missing = [each for each in variables if not (isinstance(container_env, dict) and each in container_env)]
     if not missing or not any(path.removeprefix("${localWorkspaceFolder}/") in (file, f"./{file}") for path in paths):
         return None
     return f'"containerEnv": {json.dumps({each: f"${{localEnv:{each}}}" for each in missing})}'

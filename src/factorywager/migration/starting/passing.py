@@ -31,9 +31,9 @@ def _check_turbo(text: str, variables: Sequence[str]) -> PassThroughLine | None:
         return None
     if document.get("envMode") == "loose":
         return None
-    own = _select_strings(document.get("globalPassThroughEnv"))
-    missing = _list_unmatched(variables, [*own, *_select_strings(document.get("globalEnv"))])
-    return PassThroughLine(None, f'"globalPassThroughEnv": {json.dumps([*own, *missing])}') if missing else None
+    listed = _select_strings(document.get("globalPassThroughEnv"))
+    missing = _list_unmatched(variables, [*listed, *_select_strings(document.get("globalEnv"))])
+    return PassThroughLine(None, f'"globalPassThroughEnv": {json.dumps([*listed, *missing])}') if missing else None
 
 
 def _check_tox_ini(text: str, variables: Sequence[str]) -> PassThroughLine | None:
@@ -45,18 +45,18 @@ def _check_tox_ini(text: str, variables: Sequence[str]) -> PassThroughLine | Non
     except Error as error:
         raise ValueError(str(error)) from None
     setting = parser["testenv"] if parser.has_section("testenv") else {}
-    own = re.findall(r"[^\s,]+", setting.get("pass_env") or setting.get("passenv") or "")
-    missing = _list_unmatched(variables, own)
-    return PassThroughLine("testenv", f"pass_env = {', '.join([*own, *missing])}") if missing else None
+    listed = re.findall(r"[^\s,]+", setting.get("pass_env") or setting.get("passenv") or "")
+    missing = _list_unmatched(variables, listed)
+    return PassThroughLine("testenv", f"pass_env = {', '.join([*listed, *missing])}") if missing else None
 
 
 def _check_tox_toml(text: str, variables: Sequence[str]) -> PassThroughLine | None:
     import tomllib
 
     base = tomllib.loads(text).get("env_run_base")
-    own = _select_strings(base.get("pass_env") if isinstance(base, dict) else None)
-    missing = _list_unmatched(variables, own)
-    return PassThroughLine("env_run_base", f"pass_env = {json.dumps([*own, *missing])}") if missing else None
+    listed = _select_strings(base.get("pass_env") if isinstance(base, dict) else None)
+    missing = _list_unmatched(variables, listed)
+    return PassThroughLine("env_run_base", f"pass_env = {json.dumps([*listed, *missing])}") if missing else None
 
 
 def _select_strings(setting: Any) -> list[str]:

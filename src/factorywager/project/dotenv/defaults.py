@@ -93,11 +93,11 @@ def list_setter_warnings(layout: DotenvLayout) -> list[str]:
     setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
     found: dict[str, list[str]] = {}
     for name, line in lines.items():
-        home, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
-        assert home is not None
+        primary, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
+        assert primary is not None
         # `run` turns the comment into a reference for a dotenv file, where the loaders can expand one.
-        rivals = [] if can_refer else layout.find_other_files(name, home)
-        paths = [each.path for each in rivals if not (home.overrides(each) or each.overrides(home))]
+        competitors = [] if can_refer else layout.find_other_files(name, primary)
+        paths = [each.path for each in competitors if not (primary.overrides(each) or each.overrides(primary))]
         known = layout.find_default_setters(name)
         if name in setters and not (is_exact and known):
             paths.append(setters[name])
@@ -115,34 +115,35 @@ def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: b
     is_for_tests = (
         applies_to_tests(path, directory) if may_set_defaults(path) else is_loaded_in(path, directory, {TEST})
     )
-    unless = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
+    exception = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
     return (
-        f"{text}; `fw run` overrides that with the stored value{unless}. To accept this, add the file to `hides` under "
+        f"{text}; `fw run` overrides that with the stored value{exception}. To accept this, add the file to "
+        "`hides` under "
         f"[dotenv] in factorywager.toml"
     )
 
 
 def _search_by_name(folder: str, names: Collection[str]) -> dict[str, str]:
     found: dict[str, str] = {}
-    waiting = set(names)
+    pending = set(names)
     for path, _ in zip(_walk(folder), range(_MAX_FILES), strict=False):
-        if not waiting:
+        if not pending:
             break
         text = read_source(path)
-        for name in [name for name in waiting if name in text and has_default(path, folder, text, name)]:
+        for name in [name for name in pending if name in text and has_default(path, folder, text, name)]:
             if applies_to_tests(path, folder):
                 found[name] = path
-                waiting.remove(name)
+                pending.remove(name)
             found.setdefault(name, path)
     return found
 
 
 def _walk(top: str) -> Iterator[str]:
     """The files that may have defaults, breadth-first, without dependencies, virtualenvs and nested repositories."""
-    waiting = deque([top])
-    while waiting:
-        folder, below, files = next(os.walk(waiting.popleft()), ("", [], []))
-        if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*below, *files]):
+    pending = deque([top])
+    while pending:
+        folder, subfolders, files = next(os.walk(pending.popleft()), ("", [], []))
+        if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*subfolders, *files]):
             yield from (os.path.join(folder, name) for name in sorted(files) if may_set_defaults(name))
-            paths = (os.path.join(folder, name) for name in sorted(below) if is_searched(name))
-            waiting += [path for path in paths if not is_link(path)]
+            paths = (os.path.join(folder, name) for name in sorted(subfolders) if is_searched(name))
+            pending += [path for path in paths if not is_link(path)]

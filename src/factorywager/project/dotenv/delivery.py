@@ -67,7 +67,7 @@ class DeliveryRequest(NamedTuple):
 
 
 def make_name_filter(
-    manifest: Manifest, visible: Collection[str], only: Collection[str], besides: Collection[str], *, is_scoped: bool
+    manifest: Manifest, visible: Collection[str], only: Collection[str], excluded: Collection[str], *, is_scoped: bool
 ) -> Callable[[str], bool]:
     """`DeliveryRequest.admits` for a program that sees these of the project's own declarations."""
     seen = frozenset(visible)
@@ -75,7 +75,7 @@ def make_name_filter(
     def admits(name: str) -> bool:
         if name in manifest.declarations:
             return name in seen
-        return name in only if only or is_scoped else name not in besides
+        return name in only if only or is_scoped else name not in excluded
 
     return admits
 
@@ -143,9 +143,9 @@ class DotenvDelivery:
             if layout is None or self._is_plain(layout, name, value):
                 plain[name] = value
         for layout in dotenv.layouts:
-            own = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
-            yield from self._deliver_folder(resolver, layout, own, plain)
-            if any(not self._is_set_by_caller(resolver, name) for name in own):
+            layout_values = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
+            yield from self._deliver_folder(resolver, layout, layout_values, plain)
+            if any(not self._is_set_by_caller(resolver, name) for name in layout_values):
                 self.routing.check_files(layout)
         if self._request.serves_members:
             yield from self._deliver_members(plain)
@@ -217,24 +217,25 @@ class DotenvDelivery:
     def _relax_if_absent(self, outcome: ValueOutcome) -> ValueOutcome:
         name, dotenv = outcome.name, self._resolver.dotenv
         is_missing = outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
-        if not is_missing or (why := dotenv.explain_absence(name)) is None:
+        if not is_missing or (reason := dotenv.explain_absence(name)) is None:
             return outcome
         if dotenv.find_overriding_file(name) is not None:
             self._blank.append(name)
             self._from_files.add(name)
         elif dotenv.find_disabled(name) is None and self._resolver.manifest.requires(outcome.declaration):
-            self._request.mention(f"{name} has no value, and {why}; run `fw setup {name}` if your app needs it")
+            self._request.mention(f"{name} has no value, and {reason}; run `fw setup {name}` if your app needs it")
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
         """Turn a secret's comment into a reference if another dotenv file now sets the variable too."""
         for layout in resolver.dotenv.layouts if self._request.may_edit else ():
-            own = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
-            late = [name for name in own if self.routing.needs_reference(layout, name, values[name])]
-            homes = [
-                (file, [name for name in late if layout.find_primary_file(name) is file]) for file in layout.imported
+            candidates = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
+            need_reference = [name for name in candidates if self.routing.needs_reference(layout, name, values[name])]
+            primary_files = [
+                (file, [name for name in need_reference if layout.find_primary_file(name) is file])
+                for file in layout.imported
             ]
-            for file, names in homes:
+            for file, names in primary_files:
                 if names:
                     from .relinking import relink_comments
 
@@ -431,8 +432,8 @@ class DotenvDelivery:
             missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
             folder = os.path.relpath(resolver.manifest.dotenvs[-1].directory)
             profile = resolver.manifest.profiles[-1]
-            words = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
-            self._request.warn(f"no value for {missing}; run `{words}`{'' if folder == '.' else f' in {folder}'}")
+            command = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
+            self._request.warn(f"no value for {missing}; run `{command}`{'' if folder == '.' else f' in {folder}'}")
         finally:
             values = reveal_and_wipe(outcomes)
         return {name: value for name, value in values.items() if name not in in_files}
@@ -452,32 +453,32 @@ class DotenvDelivery:
         is_routed = layout.find_primary_file(name) is file and not (is_changed or line.is_shadowed)
         needs_plain = is_routed and find_obstacle(loaders, value or "", has_plain=False) is not None
         has_plain = is_set_by_caller or name in plain or needs_plain
-        unserved = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
-        unsupported = next((each for each in unserved if not each.preloadable), None)
+        need_preload = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
+        unsupported = next((each for each in need_preload if not each.preloadable), None)
         if unsupported is not None and value:
             request.warn(
                 f"{unsupported.title} cannot expand the reference for {name} in {_format_path(file)}, so it "
                 "gets no value"
             )
-        text = encode_value(loaders, value or "", preload=bool(unserved))
+        text = encode_value(loaders, value or "", preload=bool(need_preload))
         if text is None:
             raise ConflictError(
                 f"the value of {name} contains characters that your dotenv loader would alter when it reads "
                 f"{_format_path(file)}",
                 hint=f"run `fw set {name}` to store a value without $, quotes or backslashes",
             )
-        self._need_preload.update(unserved)
+        self._need_preload.update(need_preload)
         self.variables[line.text] = text
         if value and text != value:
             self._other_secrets.append((name, text))
 
     # --- a monorepo ---------------------------------------------------------------------------
 
-    def _deliver_members(self, own: dict[str, str]) -> Flow[None]:
+    def _deliver_members(self, own_plain: dict[str, str]) -> Flow[None]:
         """Deliver to the apps below the project's own folder.  Their loaders keep the values apart.
 
         Args:
-            own: the plain variables so far; it gets those that apps without references need.
+            own_plain: the plain variables so far; it gets those that apps without references need.
         """
         project = self._resolver.project
         plain: dict[str, dict[str, str]] = {}
@@ -490,15 +491,15 @@ class DotenvDelivery:
                 if not self._request.is_hook or member.is_allowed():
                     for name, value in (yield from self._deliver_member(member)).items():
                         plain.setdefault(name, {})[folder] = value
-                        if name not in own:
+                        if name not in own_plain:
                             self.services[name] = member.manifest.service
             finally:
                 member.close()
         for name, by_folder in plain.items():
-            values = {*by_folder.values(), *([own[name]] if name in own else [])}
+            values = {*by_folder.values(), *([own_plain[name]] if name in own_plain else [])}
             is_agreed = len(values) == 1 and setters.get(name, set()) <= by_folder.keys()
-            if is_agreed and (name in own or name not in project.manifest.declarations):
-                own[name] = values.pop()
+            if is_agreed and (name in own_plain or name not in project.manifest.declarations):
+                own_plain[name] = values.pop()
             else:
                 self._request.warn(
                     f"{name} has different values in different apps; run `fw run` in {' or '.join(by_folder)} to use "

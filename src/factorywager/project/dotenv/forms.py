@@ -48,18 +48,18 @@ def choose_form(
     conflicting = [each for each in other_files if not (file.mode or (is_safe and file.overrides(each)))]
     # `run` leaves the plain variable unset for tests, so their files do not keep a secret in place.
     tests = [each for each in conflicting if _is_for_tests(layout, each) and not _is_for_tests(layout, file)]
-    needs = [
+    reasons = [
         *(f"it is also set in {_format_path(each)}" for each in conflicting if each not in tests),
         *(f"{each.title} ignores environment variables" for each in loaders if each.file_only),
         *(["Turborepo filters environment variables"] if is_filtered else []),
     ]
-    if obstacle is not None and needs:
-        return FormChoice("value", f"{needs[0]}, and {obstacle}")
+    if obstacle is not None and reasons:
+        return FormChoice("value", f"{reasons[0]}, and {obstacle}")
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
     has_default = bool(layout.find_default_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
     if obstacle is None and (
-        needs or other_files or has_default or is_restricted or (is_harmless and (is_wanted or overriding))
+        reasons or other_files or has_default or is_restricted or (is_harmless and (is_wanted or overriding))
     ):
         return FormChoice("reference")
     if overriding is not None and not is_store_first(loaders):
@@ -78,12 +78,12 @@ def find_obstacle(loaders: Sequence[DotenvLoader], value: str, *, has_plain: boo
     Args:
         has_plain: whether the program gets the plain variable as well.
     """
-    unserved = list_needing_preload(
+    need_preload = list_needing_preload(
         loaders, has_plain=has_plain and encode_value(loaders, value, preload=False) == value
     )
-    if (unsupported := next((each for each in unserved if not each.preloadable), None)) is not None:
+    if (unsupported := next((each for each in need_preload if not each.preloadable), None)) is not None:
         return f"{unsupported.title} does not expand references"
-    if encode_value(loaders, value, preload=bool(unserved)) is None:
+    if encode_value(loaders, value, preload=bool(need_preload)) is None:
         return "your dotenv loader would alter the special characters in its value"
     return None
 

@@ -18,22 +18,24 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     """A warning with advice, for a variable that has a stored value; ``None`` if no line hides it.  Reads no store."""
     if not resolver.manifest.dotenvs or (layout := resolver.dotenv.by_name.get(variable)) is None:
         return None
-    hides = "so `fw run` does not pass the stored value"
-    if (off := resolver.dotenv.find_disabled(variable)) is not None:
-        return f"{variable} is commented out in {off.format_place(variable)}, {hides}; remove one # to use it again"
-    file, home = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
-    if file is None and home is not None:
-        twins = (each for each in layout.find_other_files(variable, home) if each.overrides(home))
-        file = next((each for each in twins if not each.lines[variable].is_moved and not layout.is_hidden(each)), None)
+    consequence = "so `fw run` does not pass the stored value"
+    if (disabled := resolver.dotenv.find_disabled(variable)) is not None:
+        return f"{variable} is commented out in {disabled.format_place(variable)}, {consequence}; remove one # to use it again"
+    file, primary = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
+    if file is None and primary is not None:
+        overriding = (each for each in layout.find_other_files(variable, primary) if each.overrides(primary))
+        file = next(
+            (each for each in overriding if not each.lines[variable].is_moved and not layout.is_hidden(each)), None
+        )
     if file is None:
         return None
     line = file.lines[variable]
-    can_link = file is home and is_sample(layout, line) and not list_used_variables(line.text)
+    can_link = file is primary and is_sample(layout, line) and not list_used_variables(line.text)
     fix = f"run `fw setup {variable}`" if can_link else "remove that line"
-    if file is home and not can_link and any(each.file_only for each in layout.loaders):
+    if file is primary and not can_link and any(each.file_only for each in layout.loaders):
         fix += f" and run `fw setup {variable}`"
     state = "set" if line.text.strip("'\"") else "empty"
-    return f"{variable} is {state} in {file.format_place(variable)}, {hides}; {fix} to use it"
+    return f"{variable} is {state} in {file.format_place(variable)}, {consequence}; {fix} to use it"
 
 
 def find_hiding_lines(resolver: Resolver, names: Iterable[str]) -> Flow[list[str]]:

@@ -77,8 +77,8 @@ class DotenvFile(NamedTuple):
 
     def format_place(self, name: str) -> str:
         """Where a variable's line or disabled line is: ``.env:3``."""
-        at = self.lines[name].span[0] if name in self.lines else self.disabled[name]
-        return f"{os.path.relpath(self.path)}:{len((self.text[:at] + '.').splitlines())}"
+        offset = self.lines[name].span[0] if name in self.lines else self.disabled[name]
+        return f"{os.path.relpath(self.path)}:{len((self.text[:offset] + '.').splitlines())}"
 
     @property
     def is_local(self) -> bool:
@@ -121,10 +121,15 @@ class DotenvLayout:
     def files(self) -> Sequence[DotenvFile]:
         """The imported files, then all others that a loader may read."""
         seen = {file.real: file for file in self.imported}
-        own, listed = {file.path for file in self.imported}, {*map(self.locate, self.table.others)}
+        imported_paths, listed = {file.path for file in self.imported}, {*map(self.locate, self.table.others)}
         for path in self._nearby:
             name = os.path.basename(path)
-            if not is_dotenv_name(name) or path in own or is_copy(name) or (is_example(name) and path not in listed):
+            if (
+                not is_dotenv_name(name)
+                or path in imported_paths
+                or is_copy(name)
+                or (is_example(name) and path not in listed)
+            ):
                 continue
             if (file := self.read_file(path)) is not None:
                 seen.setdefault(file.real, file)
@@ -133,9 +138,9 @@ class DotenvLayout:
     @cached_property
     def examples(self) -> Sequence[DotenvFile]:
         """The example files beside the imported ones, such as ``.env.example``."""
-        own = [self.locate(file) for file in self.table.files]
-        folders = dict.fromkeys(map(os.path.dirname, own))
-        paths = [path for folder in folders for path in _list_folder(folder)[0] if path not in own]
+        imported_paths = [self.locate(file) for file in self.table.files]
+        folders = dict.fromkeys(map(os.path.dirname, imported_paths))
+        paths = [path for folder in folders for path in _list_folder(folder)[0] if path not in imported_paths]
         paths = [path for path in paths if is_dotenv_name(os.path.basename(path)) and is_example(path)]
         return list(filter(None, map(self.read_file, paths)))
 
@@ -159,16 +164,18 @@ class DotenvLayout:
         if base and self.is_adopted:
             return True
         listed = {*map(self.locate, self.table.files)}
-        own = [file for file in base if file.path + LOCAL_SUFFIX not in listed]
-        own += [file for file in self.files if file.mode is None and file.is_local]
-        return not all(map(self._is_fresh_copy, own))
+        candidates = [file for file in base if file.path + LOCAL_SUFFIX not in listed]
+        candidates += [file for file in self.files if file.mode is None and file.is_local]
+        return not all(map(self._is_fresh_copy, candidates))
 
     @property
     def watched(self) -> list[str]:
         """The files whose change or arrival may change what a program gets."""
-        own = [*map(self.locate, self.table.files)]
-        twins = [path + suffix for path in own if path.endswith(".env") for suffix in (LOCAL_SUFFIX, ".test")]
-        return list(dict.fromkeys([*own, *(file.path for file in self.files), *twins]))
+        imported_paths = [*map(self.locate, self.table.files)]
+        siblings = [
+            path + suffix for path in imported_paths if path.endswith(".env") for suffix in (LOCAL_SUFFIX, ".test")
+        ]
+        return list(dict.fromkeys([*imported_paths, *(file.path for file in self.files), *siblings]))
 
     def reload(self) -> None:
         """Read the dotenv files again when they are next needed."""
@@ -180,11 +187,11 @@ class DotenvLayout:
         if not (modes := [each for each in reversed(profiles) if each != DEFAULT_PROFILE]):
             return self
         folders = {os.path.dirname(self.locate(file)) for file in self.table.files}
-        own = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
-        own.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
+        mode_files = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
+        mode_files.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
         layout = DotenvLayout(self.table, self.top)
         layout.files, layout._nearby, layout._sources = self.files, self._nearby, self._sources
-        layout.imported = [*(file._replace(mode=None) for file in own), *self.imported]
+        layout.imported = [*(file._replace(mode=None) for file in mode_files), *self.imported]
         return layout
 
     def locate(self, relative: str) -> str:
@@ -202,12 +209,12 @@ class DotenvLayout:
 
     def find_line(self, name: str) -> DotenvLine | None:
         """Return the variable's line in its primary file; see `find_primary_file`."""
-        home = self.find_primary_file(name)
-        return None if home is None else home.lines[name]
+        primary = self.find_primary_file(name)
+        return None if primary is None else primary.lines[name]
 
-    def find_other_files(self, name: str, home: DotenvFile | None) -> list[DotenvFile]:
+    def find_other_files(self, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         """The other files from which a loader may take this variable; an environment variable would override them."""
-        return [file for file in self._files_by_name.get(name, ()) if home is None or file.real != home.real]
+        return [file for file in self._files_by_name.get(name, ()) if primary is None or file.real != primary.real]
 
     def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
         """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
@@ -257,8 +264,8 @@ class DotenvLayout:
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text), text)
 
     def _is_fresh_copy(self, file: DotenvFile) -> bool:
-        def list_values(one: DotenvFile) -> dict[str, str]:
-            return {name: line.text for name, line in one.lines.items()}
+        def list_values(dotenv_file: DotenvFile) -> dict[str, str]:
+            return {name: line.text for name, line in dotenv_file.lines.items()}
 
         return any(list_values(each) == list_values(file) for each in self.examples)
 
@@ -293,10 +300,10 @@ class DotenvLayout:
     def _files_by_name(self) -> Mapping[str, Sequence[DotenvFile]]:
         """The files that set each variable.  A comment counts only below this folder, where it is another app's."""
         setters: dict[str, list[DotenvFile]] = {}
-        own, directory = {file.real for file in self.imported}, self.table.directory
+        imported_paths, directory = {file.real for file in self.imported}, self.table.directory
         for file in self.files:
             folder = os.path.dirname(file.path)
-            is_below = file.real not in own and folder != directory and is_within(folder, directory)
+            is_below = file.real not in imported_paths and folder != directory and is_within(folder, directory)
             for name, line in file.lines.items():
                 if is_below or line.form != "comment":
                     setters.setdefault(name, []).append(file)
@@ -305,13 +312,13 @@ class DotenvLayout:
     def _search(self) -> Iterator[str]:
         """The files in the table's folder, one level below it, above it, and wherever the manifest points."""
         directory = self.table.directory
-        files, below = _list_folder(directory)
+        files, subfolders = _list_folder(directory)
         yield from files
         above = []
         while directory != self.top and is_within(directory, self.top):
             directory = os.path.dirname(directory)
             above.append(directory)
-        for folder in dict.fromkeys([*below[:_MAX_FOLDERS], *self._folders, *above]):
+        for folder in dict.fromkeys([*subfolders[:_MAX_FOLDERS], *self._folders, *above]):
             if folder != self.table.directory:
                 yield from _list_folder(folder)[0]
         yield from map(self.locate, self.table.others)

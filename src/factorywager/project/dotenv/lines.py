@@ -92,14 +92,14 @@ def index_lines(text: str) -> dict[str, DotenvLine]:
 
 def list_disabled(text: str) -> dict[str, int]:
     """The variables whose reference or comment the user has commented out, each with the position of its line."""
-    found, at = {}, 0
+    found, offset = {}, 0
     for row in text.splitlines(keepends=True):
         if ("FW_" in row or ("fw://" in row and row.count("#") > 1)) and row.lstrip().startswith("#"):
             rest = row.lstrip()[1:]
             for line in index_lines(f"# {rest.lstrip('# ')}" if "fw://" in rest else rest.lstrip("# ")).values():
                 if line.form == "reference" or (line.form == "comment" and rest.lstrip().startswith("#")):
-                    found[line.name] = at
-        at += len(row)
+                    found[line.name] = offset
+        offset += len(row)
     return found
 
 

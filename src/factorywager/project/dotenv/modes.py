@@ -33,14 +33,14 @@ _MAX_BYTES: Final = 1 << 20  # bytes of a package.json
 
 def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
-    named = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
-    shown = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
-    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*shown, *_find_scripts(shown, directory)])
+    modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
+    short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
+    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*short_words, *_find_scripts(short_words, directory)])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
-        named += re.findall(_MODE_PATTERN, text)
-    if re.search(_TEST_PATTERN, text) or shown[:2] == ["npm", "t"]:
-        named.append(TEST)
-    return normalize_modes(named)
+        modes += re.findall(_MODE_PATTERN, text)
+    if re.search(_TEST_PATTERN, text) or short_words[:2] == ["npm", "t"]:
+        modes.append(TEST)
+    return normalize_modes(modes)
 
 
 def normalize_modes(names: Iterable[str]) -> set[str]:
@@ -85,10 +85,10 @@ def _find_scripts(words: Sequence[str], directory: str) -> list[str]:
         scripts = dict(read(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES).decode())["scripts"])
     except (OSError, ValueError, KeyError, TypeError, RecursionError):
         return []  # the package manager reports it
-    found, waiting = [], list(words[1:])
-    while waiting:
-        script = scripts.pop(waiting.pop(), None)
+    found, pending = [], list(words[1:])
+    while pending:
+        script = scripts.pop(pending.pop(), None)
         if isinstance(script, str):
             found.append(script)
-            waiting += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
+            pending += re.findall(r"(?:npm run|npm:|pnpm run|pnpm|yarn run|yarn|bun run) ?([\w:.-]+)", script)
     return found

@@ -83,8 +83,8 @@ class DotenvSources:
     def is_from_file(self, outcome: ValueOutcome) -> bool:
         """Whether a value is the one on the variable's line."""
         layout = self.by_name.get(outcome.name)
-        home = None if layout is None else layout.find_primary_file(outcome.name)
-        return home is not None and outcome.source == home.path
+        primary = None if layout is None else layout.find_primary_file(outcome.name)
+        return primary is not None and outcome.source == primary.path
 
     def is_stored(self, outcome: ValueOutcome) -> bool:
         """Whether a value is neither from a file nor from the environment."""
@@ -94,11 +94,11 @@ class DotenvSources:
     def find_overriding_file(self, name: str) -> DotenvFile | None:
         """The file whose line a program gets in place of the stored value, even if that line is empty."""
         layout = self.by_name.get(name)
-        home = None if layout is None else layout.find_primary_file(name)
-        if layout is None or home is None or not overrides_stored_value(layout, home.lines[name]):
+        primary = None if layout is None else layout.find_primary_file(name)
+        if layout is None or primary is None or not overrides_stored_value(layout, primary.lines[name]):
             return None
         is_moved = any(name in file.lines and file.lines[name].is_moved for file in self._list_active(layout))
-        return None if is_moved and home.mode is None else home  # the user chose the profile of that file
+        return None if is_moved and primary.mode is None else primary  # the user chose the profile of that file
 
     def find_disabled(self, name: str) -> DotenvFile | None:
         """The file in which the user has switched a secret off, by commenting its line out."""
@@ -125,11 +125,11 @@ class DotenvSources:
             return None
         if (disabled_in := self.find_disabled(name)) is not None:
             return f"it is commented out in {disabled_in.format_place(name)}"
-        decider = self.find_overriding_file(name)
-        files = [decider] if decider else [file for file in self._list_active(layout) if name in file.lines]
+        overriding = self.find_overriding_file(name)
+        files = [overriding] if overriding else [file for file in self._list_active(layout) if name in file.lines]
         if any(file.lines[name].is_moved or file.lines[name].text.strip("'\"") for file in files):
             return None
-        if decider is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
+        if overriding is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
             return None
         return f"it is empty in {files[0].format_place(name)}" if files else "your dotenv file does not use it"
 
@@ -146,17 +146,17 @@ class DotenvSources:
     def relax_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
         """Mark missing variables as optional if a program can do without them."""
         for name, each in outcomes.items():
-            if each.status is ValueStatus.MISSING_REQUIRED and (why := self.explain_absence(name)) is not None:
-                outcomes[name] = each._replace(status=ValueStatus.MISSING_OPTIONAL, problem=why)
+            if each.status is ValueStatus.MISSING_REQUIRED and (reason := self.explain_absence(name)) is not None:
+                outcomes[name] = each._replace(status=ValueStatus.MISSING_OPTIONAL, problem=reason)
 
     def find_fallback(self, name: str, is_loaded: Callable[[DotenvLayout, DotenvFile], bool]) -> DotenvFile | None:
         """The file in which a loader finds a variable that has no stored value."""
         if (layout := self.by_name.get(name)) is None:
             return None
-        home = layout.find_primary_file(name)
-        if home is not None and not home.lines[name].is_moved and home.lines[name].text.strip("'\""):
-            return home
-        return next((file for file in layout.find_other_files(name, home) if is_loaded(layout, file)), None)
+        primary = layout.find_primary_file(name)
+        if primary is not None and not primary.lines[name].is_moved and primary.lines[name].text.strip("'\""):
+            return primary
+        return next((file for file in layout.find_other_files(name, primary) if is_loaded(layout, file)), None)
 
     def prefer_file(self, outcome: ValueOutcome) -> ValueOutcome:
         """The outcome with a dotenv file as its source, if `run` leaves the variable to that file."""
@@ -188,7 +188,7 @@ class DotenvSources:
         if not self.is_stale(name):
             return declaration
         return Declaration(
-            name, {**declaration.table, "chain": [at for at in declaration.table["chain"] if at != "env"]}
+            name, {**declaration.table, "chain": [source for source in declaration.table["chain"] if source != "env"]}
         )
 
     def complete(
@@ -207,12 +207,12 @@ class DotenvSources:
         if not incomplete:
             return
         known = dict(outcomes)
-        further: dict[str, ValueOutcome] = {}
+        extra: dict[str, ValueOutcome] = {}
         try:
-            waiting = incomplete
-            while waiting := [name for name in self._list_parts(waiting, known) if name not in known]:
-                further |= yield from search(waiting)
-                known |= further
+            pending = incomplete
+            while pending := [name for name in self._list_parts(pending, known) if name not in known]:
+                extra |= yield from search(pending)
+                known |= extra
             environment = self.select_caller_variables(self._environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
             completed = {
@@ -222,7 +222,7 @@ class DotenvSources:
             wipe_outcomes({name: outcomes[name] for name in completed})
             outcomes.update(completed)
         finally:
-            wipe_outcomes(further)
+            wipe_outcomes(extra)
 
     def _list_active(self, layout: DotenvLayout) -> list[DotenvFile]:
         return [file for file in layout.imported if file.mode is None or file.mode in self._profiles]
@@ -248,8 +248,8 @@ class DotenvSources:
     def _find_locked(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
         """The failure of a value that is built from a locked secret, which must not count as unset."""
         parts = {name} if any(each.is_protected for each in known.values()) else set()
-        while more := {*self._list_parts(parts, known)} - parts:
-            parts |= more
+        while new_parts := {*self._list_parts(parts, known)} - parts:
+            parts |= new_parts
         for part in sorted(parts):
             if known[part].is_protected:
                 problem = f"it depends on {part}, which is protected"
@@ -280,15 +280,15 @@ class DotenvSources:
                 problem = "it depends on a variable that is not set in the environment or the dotenv file"
                 return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
             return outcome._replace(value=Secret(os.fsencode(text)))
-        home, text = self.by_name[name].find_primary_file(name), expander.read(name)
-        written = "" if home is None else home.lines[name].text
+        primary, text = self.by_name[name].find_primary_file(name), expander.read(name)
+        written = "" if primary is None else primary.lines[name].text
         if text is None and written and (written[0] == "'" or not list_used_variables(written)):
             from .settings import expand_settings
 
             text = expand_settings({name: self.by_name[name]}, {}, {}).get(name)
-        if home is None or not text:
+        if primary is None or not text:
             return outcome
-        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=home.path)
+        return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=primary.path)
 
 
 def _is_template(outcome: ValueOutcome) -> bool:

@@ -70,69 +70,78 @@ class VariableRouter:
         Raises:
             ConflictError: a loader would alter the stored value that replaces a sample.
         """
-        home = layout.find_primary_file(name)
-        if home is None:
+        primary = layout.find_primary_file(name)
+        if primary is None:
             return self._allows_override(layout, name, None)
-        line = home.lines[name]
-        if self._is_replaced(layout, home) or (line.form == "reference" and line.is_shadowed):
+        line = primary.lines[name]
+        if self._is_replaced(layout, primary) or (line.form == "reference" and line.is_shadowed):
             return False
         if line.form == "reference" and find_obstacle(layout.loaders, value, has_plain=False) is None:
-            is_contested = self._list_other_files(layout, name, home) or self._list_setters(layout, name)
-            return not (is_contested or self._is_skipped(layout, home))
+            is_contested = self._list_other_files(layout, name, primary) or self._list_setters(layout, name)
+            return not (is_contested or self._is_skipped(layout, primary))
         if line.is_address:
             self._advise(
-                f"{home.format_place(name)} sets {name} to the text fw://…, which a dotenv loader may take for the "
+                f"{primary.format_place(name)} sets {name} to the text fw://…, which a dotenv loader may take for the "
                 f"value; put the # back"
             )
         elif line.form == "value" and not is_stored:
-            return self._allows_copy(layout, home, line, value)
+            return self._allows_copy(layout, primary, line, value)
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
-                f"{_format_path(home)} has a placeholder value for {name}, so your dotenv loader would expand "
+                f"{_format_path(primary)} has a placeholder value for {name}, so your dotenv loader would expand "
                 "the $ in the "
                 f"stored value",
                 hint="run `fw setup` to update the file",
             )
         elif line.form == "value" and line.text.strip("'\"") and self._is_development(layout):
             self._mention(
-                f"{name} has only a sample in {home.format_place(name)}, so the command gets the stored value; use "
+                f"{name} has only a sample in {primary.format_place(name)}, so the command gets the stored value; use "
                 f"`fw run --except {name}` to keep the sample"
             )
-        return self._allows_override(layout, name, home)
+        return self._allows_override(layout, name, primary)
 
     def needs_reference(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Whether a variable's comment should be a reference, because another dotenv file has come to set it too."""
-        home = layout.find_primary_file(name)
-        if home is None or home.lines[name].form != "comment" or home.lines[name].is_shadowed or not layout.loaders:
+        primary = layout.find_primary_file(name)
+        if (
+            primary is None
+            or primary.lines[name].form != "comment"
+            or primary.lines[name].is_shadowed
+            or not layout.loaders
+        ):
             return False
-        rivals = [
-            file for file in layout.find_other_files(name, home) if not (layout.is_hidden(file) or home.overrides(file))
+        competitors = [
+            file
+            for file in layout.find_other_files(name, primary)
+            if not (layout.is_hidden(file) or primary.overrides(file))
         ]
-        return bool(rivals) and find_obstacle(layout.loaders, value, has_plain=False) is None
+        return bool(competitors) and find_obstacle(layout.loaders, value, has_plain=False) is None
 
     def allows_setting(self, layout: DotenvLayout, name: str) -> bool:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
-        home = layout.find_primary_file(name)
-        assert home is not None
+        primary = layout.find_primary_file(name)
+        assert primary is not None
         for part in collect_dependencies(layout, [name]):
-            own = layout.find_primary_file(part)
-            is_chosen = own is not None and parse_mode(os.path.basename(own.path)) is not None  # with its profile
-            if not is_chosen and layout.find_other_files(part, own):
+            part_file = layout.find_primary_file(part)
+            is_chosen = (
+                part_file is not None and parse_mode(os.path.basename(part_file.path)) is not None
+            )  # with its profile
+            if not is_chosen and layout.find_other_files(part, part_file):
                 return False
         if not layout.loaders:
             return not self._find_test_setter(layout, name)
         from .modes import MODE_NAMES, TEST
 
         # Test runners and build tools set a mode and other defaults, unless the variable is set already.
-        line = home.lines[name]
+        line = primary.lines[name]
         return (
             line.is_bare
             and "$" not in line.text
             and unquote_template(line.text) is not None
-            and os.path.basename(home.path).startswith(".env")
+            and os.path.basename(primary.path).startswith(".env")
             and name not in MODE_NAMES
             and TEST not in self.modes
-            and not self._is_replaced(layout, home)
+            and not self._is_replaced(layout, primary)
             and not layout.find_default_setters(name)
         )
 
@@ -177,14 +186,14 @@ class VariableRouter:
     def check_parts(self, layout: DotenvLayout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
         for part in collect_dependencies(layout, parts):
-            if layout.loaders and (rivals := self._list_other_files(layout, part, layout.find_primary_file(part))):
-                self._warn(f"{_format_path(rivals[0])} sets {part}, but that value is not used to build {name}")
+            if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
+                self._warn(f"{_format_path(competitors[0])} sets {part}, but that value is not used to build {name}")
 
-    def _list_other_files(self, layout: DotenvLayout, name: str, home: DotenvFile | None) -> list[DotenvFile]:
+    def _list_other_files(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         """The other files that set a variable; those that may be hidden count only in their own mode."""
         return [
             file
-            for file in layout.find_other_files(name, home)
+            for file in layout.find_other_files(name, primary)
             if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
 
@@ -202,29 +211,33 @@ class VariableRouter:
 
         return next((path for path in paths if applies_to_tests(path, layout.table.directory)), None)
 
-    def _is_replaced(self, layout: DotenvLayout, home: DotenvFile) -> bool:
+    def _is_replaced(self, layout: DotenvLayout, primary: DotenvFile) -> bool:
         if "phpdotenv" not in layout.table.loaders:
             return False
         from .modes import is_replaced_by_laravel
 
-        return is_replaced_by_laravel(home.path, self._words, self._environment, self.modes)
+        return is_replaced_by_laravel(primary.path, self._words, self._environment, self.modes)
 
-    def _is_skipped(self, layout: DotenvLayout, home: DotenvFile) -> bool:
-        return home.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
+    def _is_skipped(self, layout: DotenvLayout, primary: DotenvFile) -> bool:
+        return primary.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes
 
-    def _allows_override(self, layout: DotenvLayout, name: str, home: DotenvFile | None) -> bool:
+    def _allows_override(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> bool:
         """Return whether to set a variable that no reference can deliver. No, if the command evidently uses another
         value.
         """
-        rivals = [file for file in layout.find_other_files(name, home) if home is None or not home.overrides(file)]
+        competitors = [
+            file for file in layout.find_other_files(name, primary) if primary is None or not primary.overrides(file)
+        ]
         winners = [
             file.path
-            for file in rivals
-            if (home and file.overrides(home) and not layout.is_hidden(file)) or self.is_loaded(layout, file)
+            for file in competitors
+            if (primary and file.overrides(primary) and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
-        if home is None:  # the line is gone from .env.local, and the committed .env has a default
-            twins = {layout.locate(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
-            base = [file for file in rivals if file.path in twins and file.mode is None and file.lines[name].text]
+        if primary is None:  # the line is gone from .env.local, and the committed .env has a default
+            base_paths = {layout.locate(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
+            base = [
+                file for file in competitors if file.path in base_paths and file.mode is None and file.lines[name].text
+            ]
             winners += [file.path for file in base if layout.is_adopted]
         if (setter := self._find_test_setter(layout, name)) and self._is_development(layout):
             winners.append(setter)
@@ -234,11 +247,11 @@ class VariableRouter:
                 f"to pass the stored value instead"
             )
             return False
-        paths = [*(file.path for file in rivals if layout.loaders), *self._list_setters(layout, name)]
+        paths = [*(file.path for file in competitors if layout.loaders), *self._list_setters(layout, name)]
         if paths := [path for path in paths if path not in map(layout.locate, layout.table.hides)]:
             text = f"{name} is also set in {os.path.relpath(paths[0])}, and this command gets the stored value"
             if layout.loaders and layout.is_adopted and find_obstacle(layout.loaders, "", has_plain=False) is None:
-                fix = "fw import" if home is not None and home.lines[name].is_moved else "fw setup"
+                fix = "fw import" if primary is not None and primary.lines[name].is_moved else "fw setup"
                 self._advise(f"{text}; run `{fix}` to let your dotenv loader decide")
             else:
                 self._mention(f"{text}; use `fw run --except {name}` for a command that needs the other one")
@@ -250,18 +263,24 @@ class VariableRouter:
 
         return layout.is_adopted or find_in_main_work_tree(layout.locate(".env")) is not None
 
-    def _allows_copy(self, layout: DotenvLayout, home: DotenvFile, line: DotenvLine, value: str) -> bool:
+    def _allows_copy(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
         loaders, parts = layout.loaders, collect_dependencies(layout, [line.name])
         is_built = bool(list_used_variables(line.text)) and not line.text.startswith("'")
-        if not is_built and not is_sample(layout, line) and choose_form(layout, home, line.name, value).form != "value":
+        if (
+            not is_built
+            and not is_sample(layout, line)
+            and choose_form(layout, primary, line.name, value).form != "value"
+        ):
             self._mention(
-                f"using the plaintext value of {line.name} in {_format_path(home)}, not a stored one; run "
-                f"`fw import {_format_path(home)}` to move it to the store"
+                f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
+                f"`fw import {_format_path(primary)}` to move it to the store"
             )
         for part in parts:
-            own = layout.find_primary_file(part)
-            if self._list_other_files(layout, part, own) or (own is not None and self._is_skipped(layout, own)):
+            part_file = layout.find_primary_file(part)
+            if self._list_other_files(layout, part, part_file) or (
+                part_file is not None and self._is_skipped(layout, part_file)
+            ):
                 return False
         if not loaders:
             return not self._find_test_setter(layout, line.name)

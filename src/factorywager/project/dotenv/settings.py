@@ -72,7 +72,9 @@ def read_settings(
     declared, environment = resolver.manifest.declarations, resolver.environment if callers_first else {}
     settings = {name: resolver.dotenv.settings[name] for name in names}
     parts = {name: sorted(collect_dependencies(layout, [name]) & declared.keys()) for name, layout in settings.items()}
-    readable = [name for name in {each for own in parts.values() for each in own} if declared[name].reaches("get")]
+    readable = [
+        name for name in {each for names_used in parts.values() for each in names_used} if declared[name].reaches("get")
+    ]
     inputs = (
         (yield from resolver.resolve_for_program(readable, callers_first=callers_first, unlock=unlock))
         if readable
@@ -82,9 +84,11 @@ def read_settings(
     values = expand_settings(settings, environment, secrets)
     outcomes = {}
     for name, layout in settings.items():
-        home = layout.find_primary_file(name)
-        assert home is not None
-        text, source = (environment[name], "the environment") if name in environment else (values.get(name), home.path)
+        primary = layout.find_primary_file(name)
+        assert primary is not None
+        text, source = (
+            (environment[name], "the environment") if name in environment else (values.get(name), primary.path)
+        )
         is_secret = any(declared[each].secret for each in parts[name]) or find_suspicion(name, text or "") is not None
         declaration = Declaration(name, {"required": True, "secret": is_secret, "deliver": "run", "chain": []})
         outcome = ValueOutcome(declaration, ValueStatus.INVALID)
@@ -94,7 +98,7 @@ def read_settings(
             outcome = outcome._replace(status=ValueStatus.FAILED, problem=problem, error=failed.error)
         elif missing := next((each for each in absent if resolver.manifest.requires(declared[each])), None):
             outcome = outcome._replace(problem=f"it depends on {missing}, which has no value here")
-        elif text is None and needs_op(home.lines[name].text):
+        elif text is None and needs_op(primary.lines[name].text):
             from ...model.op_references import describe_unresolved
 
             outcome = outcome._replace(problem=describe_unresolved([name], os.path.relpath(source)))

@@ -44,23 +44,23 @@ def needs_op(text: str) -> bool:
 
 def collect_dependencies(layout: DotenvLayout, names: Iterable[str]) -> set[str]:
     """These variables, and all from which their lines are built, directly or not."""
-    found, waiting = set(), list(names)
-    while waiting:
-        if (name := waiting.pop()) not in found:
+    found, pending = set(), list(names)
+    while pending:
+        if (name := pending.pop()) not in found:
             found.add(name)
             line = layout.find_line(name)
-            waiting += list_used_variables(line.text) if line is not None and line.form == "value" else ()
+            pending += list_used_variables(line.text) if line is not None and line.form == "value" else ()
     return found
 
 
 def unquote_template(written: str) -> str | None:
     """A written value without its quotes; ``None`` if loaders read it differently, apart from its ``$``."""
-    mark = written[:1] if written[:1] in ("'", '"', "`") else ""
-    if not mark:
+    quote = written[:1] if written[:1] in ("'", '"', "`") else ""
+    if not quote:
         return None if set(written) & set("#\\'\"") else written
     inner = written[1:-1]
-    is_odd = mark == "`" or "\\" in inner or "\r" in inner or (mark == "'" and "$" in inner)
-    return None if is_odd or len(written) < 2 or written[-1] != mark else inner
+    is_ambiguous = quote == "`" or "\\" in inner or "\r" in inner or (quote == "'" and "$" in inner)
+    return None if is_ambiguous or len(written) < 2 or written[-1] != quote else inner
 
 
 def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str, str]) -> str | None:
@@ -105,11 +105,11 @@ class Expander:
 
     def read(self, name: str) -> str | None:
         """The value on a variable's line; ``None`` if it has none, or if that is not certain."""
-        home = self._layout.find_primary_file(name)
-        if home is None or home.lines[name].form != "value":
+        primary = self._layout.find_primary_file(name)
+        if primary is None or primary.lines[name].form != "value":
             return None
         try:
-            return self._read_line(home, home.lines[name])
+            return self._read_line(primary, primary.lines[name])
         except _UncertainError:
             return None
 
@@ -159,13 +159,13 @@ class Expander:
 
     def _look_up(self, name: str) -> str | None:
         if name not in self._known:
-            home = self._layout.find_primary_file(name)
-            is_files = home is not None and self._prefers_file
-            value = None if is_files else read_caller_value(self._layout, name, self._environment)
-            if value is None and home is not None and home.lines[name].form == "value":
-                is_replaced = name in self._declared and not overrides_stored_value(self._layout, home.lines[name])
+            primary = self._layout.find_primary_file(name)
+            prefers_file = primary is not None and self._prefers_file
+            value = None if prefers_file else read_caller_value(self._layout, name, self._environment)
+            if value is None and primary is not None and primary.lines[name].form == "value":
+                is_replaced = name in self._declared and not overrides_stored_value(self._layout, primary.lines[name])
                 value = self._stored(name) if is_replaced else None
-                value = self._read_line(home, home.lines[name]) if value is None else value
+                value = self._read_line(primary, primary.lines[name]) if value is None else value
             elif value is None and name in self._declared:
                 value = self._stored(name)
             if value is None:

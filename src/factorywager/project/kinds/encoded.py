@@ -133,7 +133,7 @@ def describe_token(issuer: str | None) -> str:
     token = next((each for each in TOKENS if parse_issuer(each.name) == issuer), None)
     if token is None:
         return "an API key or token in a known format"
-    prefixes = [f"{mark}…" for mark in token.marks if token.pattern.startswith(mark[:2])][:2]
+    prefixes = [f"{marker}…" for marker in token.marks if token.pattern.startswith(marker[:2])][:2]
     examples = f" (such as {' or '.join(prefixes)})" if prefixes else ""
     return f"a valid {token.name.split()[0]} {'key' if 'key' in token.name else 'token'}{examples}"
 
@@ -148,9 +148,9 @@ def _decode_base64(text: str, alphabet: str, message: str) -> bytes:
     import binascii
     from base64 import b64decode
 
-    packed = re.sub(r"\s", "", text).rstrip("=")
+    compact = re.sub(r"\s", "", text).rstrip("=")
     try:
-        return b64decode(packed + "=" * (-len(packed) % 4), altchars=alphabet.encode(), validate=True)
+        return b64decode(compact + "=" * (-len(compact) % 4), altchars=alphabet.encode(), validate=True)
     except (binascii.Error, ValueError):
         raise InvalidValueError(message) from None
 

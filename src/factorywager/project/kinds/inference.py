@@ -27,10 +27,10 @@ def infer_type(name: str, value: str, *, example: bool = False) -> Any:
     text = value.strip()
     if not text or len(text) > _MAX_LENGTH or describe_indirect_value(text) is not None or is_reference(text):
         return None
-    truth = text.lower() in ("true", "false")
-    if not truth and is_placeholder(text, example=example):
+    is_boolean = text.lower() in ("true", "false")
+    if not is_boolean and is_placeholder(text, example=example):
         return None
-    proposed = "bool" if truth else _guess_type(name, text)
+    proposed = "bool" if is_boolean else _guess_type(name, text)
     if proposed is None:
         return None
     try:

@@ -39,9 +39,9 @@ def _parse_string(text: str, options: Mapping[str, Any]) -> str:
         raise InvalidValueError(f"must be at most {options['max_length']} characters long, not {size}")
     name = "digits" if options.get("digits") else options.get("characters")
     if name is not None:
-        expression, what = _CHARACTERS[name]
+        expression, description = _CHARACTERS[name]
         if not re.fullmatch(expression, text):
-            raise InvalidValueError(f"must contain only {what}")
+            raise InvalidValueError(f"must contain only {description}")
     return text
 
 

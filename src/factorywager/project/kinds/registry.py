@@ -15,11 +15,11 @@ from .kind import PYTHON_TYPES, KindOption, ValueKind
 def _parse_list(text: str, options: Mapping[str, Any]) -> list[Any]:
     separator = options.get("separator", ",")
     parts = [part.strip() for part in text.split(separator)] if text else []
-    of = parse_type(options.get("of", "string"))
+    item_type = parse_type(options.get("of", "string"))
     values = []
     for number, part in enumerate(parts, 1):
         try:
-            values.append(of.convert(part))
+            values.append(item_type.convert(part))
         except InvalidValueError as error:
             raise InvalidValueError(f"is a list in which item {number} {error}") from None
     return values
@@ -137,15 +137,17 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
         raise TypeSpecificationError(
             f"type {kind.name} has no option {key!r}", (kind.name, key), _suggest(key, kind.options)
         )
-    fits = isinstance(value, PYTHON_TYPES[option.shape]) and (option.shape == "boolean" or not isinstance(value, bool))
+    is_valid = isinstance(value, PYTHON_TYPES[option.shape]) and (
+        option.shape == "boolean" or not isinstance(value, bool)
+    )
     if option.shape == "texts":
-        fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
-    if not fits:
+        is_valid = isinstance(value, list) and all(isinstance(each, str) for each in value)
+    if not is_valid:
         article = "an" if option.shape == "integer" else "a"
-        what = (
+        expected = (
             "an array of strings" if option.shape == "texts" else f"{article} {option.shape.replace('text', 'string')}"
         )
-        raise TypeSpecificationError(f"{key} must be {what}", (kind.name, key))
+        raise TypeSpecificationError(f"{key} must be {expected}", (kind.name, key))
     if option.shape == "type":
         try:
             parse_type(value)

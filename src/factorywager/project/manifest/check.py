@@ -23,10 +23,10 @@ _MODE: Final = re.compile(r"0?[0-7]{3}")
 def check_grammar(tree: ValueTree) -> Iterator[ManifestProblem]:
     """The problems that one file has by itself."""
     project = tree.values.get("project")
-    lax = isinstance(project, Mapping) and project.get("strict") is False
+    is_lax = isinstance(project, Mapping) and project.get("strict") is False
     for problem in _check_table(tree, (), tree.values, ROOT):
         unknown = "unknown" in problem.message.partition(" ")[0]
-        yield problem._replace(is_warning=True) if lax and unknown else problem
+        yield problem._replace(is_warning=True) if is_lax and unknown else problem
 
 
 def _check_table(
@@ -39,12 +39,12 @@ def _check_table(
 ) -> Iterator[ManifestProblem]:
     for name, value in values.items():
         key = keys.get(name)
-        here = (*path, name)
+        key_path = (*path, name)
         if key is not None:
-            yield from _check_value(tree, here, value, key)
+            yield from _check_value(tree, key_path, value, key)
         elif not is_open:
             where = f" in [{'.'.join(map(str, path))}]" if path else ""
-            yield ManifestProblem(tree.place(here), f"unknown key {name!r}{where}", suggest_similar(name, keys))
+            yield ManifestProblem(tree.place(key_path), f"unknown key {name!r}{where}", suggest_similar(name, keys))
 
 
 def _check_value(tree: ValueTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
@@ -76,17 +76,19 @@ def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestK
         yield from _check_table(tree, path, value, table, is_open=key.is_open)
     else:
         for name, inner in value.items():
-            here = (*path, name)
+            key_path = (*path, name)
             if not (_VARIABLE if path == ("secrets",) else _NAME).fullmatch(name):
-                what = "variable name" if path == ("secrets",) else "name"
-                yield ManifestProblem(tree.place(here), f"invalid {what}: use letters, digits and underscores")
+                label = "variable name" if path == ("secrets",) else "name"
+                yield ManifestProblem(tree.place(key_path), f"invalid {label}: use letters, digits and underscores")
             elif path == ("scopes",) and isinstance(inner, list):
-                yield from _check_value(tree, here, inner, ManifestKey("texts", ""))
+                yield from _check_value(tree, key_path, inner, ManifestKey("texts", ""))
             elif not isinstance(inner, Mapping):
                 # the error does not repeat the text: it may be a value
-                yield ManifestProblem(tree.place(here), "expected a table", "never put secret values in the manifest")
+                yield ManifestProblem(
+                    tree.place(key_path), "expected a table", "never put secret values in the manifest"
+                )
             else:
-                yield from _check_table(tree, here, inner, table, is_open=key.is_open)
+                yield from _check_table(tree, key_path, inner, table, is_open=key.is_open)
 
 
 def _check_type(tree: ValueTree, path: TomlPath, value: object) -> Iterator[ManifestProblem]:
@@ -98,10 +100,10 @@ def _check_type(tree: ValueTree, path: TomlPath, value: object) -> Iterator[Mani
 
 
 def _check_chain(tree: ValueTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
-    for at, link in enumerate(value):
-        if isinstance(link, Mapping):
-            yield from _check_table(tree, (*path, at), link, CHAIN_ITEM)
-            if "source" not in link:
+    for at, item in enumerate(value):
+        if isinstance(item, Mapping):
+            yield from _check_table(tree, (*path, at), item, CHAIN_ITEM)
+            if "source" not in item:
                 yield ManifestProblem(tree.place((*path, at)), "this item in chain is missing the key 'source'")
 
 
@@ -129,13 +131,13 @@ def _make_pattern_check(expression: re.Pattern[str], expected: str) -> Any:
 
 
 def _check_strings(value: object) -> str | None:
-    fits = isinstance(value, list) and all(isinstance(each, str) for each in value)
-    return None if fits else "must be an array of strings"
+    is_valid = isinstance(value, list) and all(isinstance(each, str) for each in value)
+    return None if is_valid else "must be an array of strings"
 
 
 def _check_source_list(value: object) -> str | None:
-    fits = isinstance(value, list) and value and all(isinstance(each, str | Mapping) for each in value)
-    return None if fits else 'must be an array of sources, such as ["store", "env"]'
+    is_valid = isinstance(value, list) and value and all(isinstance(each, str | Mapping) for each in value)
+    return None if is_valid else 'must be an array of sources, such as ["store", "env"]'
 
 
 def _check_required(value: object) -> str | None:

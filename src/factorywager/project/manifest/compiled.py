@@ -140,9 +140,9 @@ class Declaration:
 
     def name_in_source(self, source: str) -> str | None:
         """The value's name in one source of its chain, if it has a special one there."""
-        for link in self.table.get("chain", ()):
-            if not isinstance(link, str) and link["source"] == source and "name" in link:
-                return str(link["name"])
+        for item in self.table.get("chain", ()):
+            if not isinstance(item, str) and item["source"] == source and "name" in item:
+                return str(item["name"])
         return None
 
     def reaches(self, delivery: str) -> bool:
@@ -367,7 +367,7 @@ class Manifest:
         """All stores of its chain that may be written, in order."""
         if declaration.compose is not None or declaration.foreign_entry is not None:
             return []
-        sources = {link.source: self.sources[link.source] for link in declaration.chain}
+        sources = {item.source: self.sources[item.source] for item in declaration.chain}
         return [
             name
             for name, table in sources.items()
@@ -376,7 +376,7 @@ class Manifest:
 
     def truncate_chain(self, declaration: Declaration, kinds: Sequence[str]) -> Manifest:
         """A copy in which a declaration's chain ends with its first source of one of these kinds."""
-        ends = (at + 1 for at, link in enumerate(declaration.chain) if self.sources[link.source]["kind"] in kinds)
+        ends = (at + 1 for at, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds)
         table = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
         return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: table}})
 

@@ -75,19 +75,19 @@ def list_inputs(text: str) -> Iterator[str]:
 
 def sort_by_inputs(needs: Mapping[str, Iterable[str]]) -> list[str]:
     """The keys, each after the other keys that it needs.  Those in a cycle, or that depend on one, are omitted."""
-    waiting = dict.fromkeys(needs, 0)
+    unmet_counts = dict.fromkeys(needs, 0)
     needed_by: dict[str, list[str]] = {}
     for name, needed in needs.items():
-        for one in needed:
-            if one in needs:
-                waiting[name] += 1
-                needed_by.setdefault(one, []).append(name)
-    order = [name for name, count in waiting.items() if not count]
+        for input_name in needed:
+            if input_name in needs:
+                unmet_counts[name] += 1
+                needed_by.setdefault(input_name, []).append(name)
+    order = [name for name, count in unmet_counts.items() if not count]
     for name in order:  # the list grows meanwhile
-        for user in needed_by.get(name, ()):
-            waiting[user] -= 1
-            if not waiting[user]:
-                order.append(user)
+        for dependent in needed_by.get(name, ()):
+            unmet_counts[dependent] -= 1
+            if not unmet_counts[dependent]:
+                order.append(dependent)
     return order
 
 

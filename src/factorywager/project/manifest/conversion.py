@@ -96,12 +96,12 @@ def _decode(stored: bytes, encoding: str) -> bytes:
     import binascii
     from base64 import b64decode
 
-    packed = b"".join(stored.split())
+    compact = b"".join(stored.split())
     try:
         if encoding == "hex":
-            return binascii.unhexlify(packed)
-        packed = packed.rstrip(b"=")
-        packed += b"=" * (-len(packed) % 4)
-        return b64decode(packed, altchars=b"-_" if encoding == "base64url" else b"+/", validate=True)
+            return binascii.unhexlify(compact)
+        compact = compact.rstrip(b"=")
+        compact += b"=" * (-len(compact) % 4)
+        return b64decode(compact, altchars=b"-_" if encoding == "base64url" else b"+/", validate=True)
     except (binascii.Error, ValueError):
         raise InvalidValueError(f"must be valid {encoding} (set by `encoding` in the manifest)") from None

@@ -55,13 +55,13 @@ _EXCLUSIVE: Final = (("compose", "default"), ("compose", "generate"), ("compose"
 
 
 def compile_files(
-    layers: Sequence[ManifestLayer], named: Sequence[str], version: tuple[int, int, int]
+    layers: Sequence[ManifestLayer], selected: Sequence[str], version: tuple[int, int, int]
 ) -> tuple[Manifest | None, list[ManifestProblem]]:
     """The effective manifest, and every problem; it is ``None`` if one of them is an error.
 
     Args:
         layers: the project's manifests, weakest first.
-        named: the profiles that the caller chose, weakest first; empty for the default one.
+        selected: the profiles that the caller chose, weakest first; empty for the default one.
         version: this program's.
     """
     problems = [problem for layer in layers for problem in check.check_grammar(layer.tree)]
@@ -70,46 +70,46 @@ def compile_files(
             *_check_required_version(layers, version),
             *problems,
         ]  # an unknown key may be that of a newer version
-    known = profiles.collect_profiles(layers)
-    active = profiles.list_active_profiles(known, named or [DEFAULT_PROFILE])
-    problems += profiles.check_inheritance(known, layers)
+    all_profiles = profiles.collect_profiles(layers)
+    active = profiles.list_active_profiles(all_profiles, selected or [DEFAULT_PROFILE])
+    problems += profiles.check_inheritance(all_profiles, layers)
     problems += _check_required_version(layers, version)
     problems += dotenv_tables.find_problems(layers)
-    merged, further = merge_layers(layers, active)
-    problems += further
-    problems += _CrossFileChecker(layers, merged, known, active).find_problems()
+    merged, merge_problems = merge_layers(layers, active)
+    problems += merge_problems
+    problems += _CrossFileChecker(layers, merged, all_profiles, active).find_problems()
     if any(not problem.is_warning for problem in problems):
         return None, problems
     for profile in active:
-        for key in _PROFILE_KEYS & known.get(profile, {}).keys():
+        for key in _PROFILE_KEYS & all_profiles.get(profile, {}).keys():
             merged.origins.setdefault((ALL_DECLARATIONS, key), []).append(_locate(layers, ("profiles", profile, key)))
-    return Manifest(_build_document(layers, merged, known, active)), problems
+    return Manifest(_build_document(layers, merged, all_profiles, active)), problems
 
 
 def _build_document(
     layers: Sequence[ManifestLayer],
     merged: MergedManifest,
-    known: Mapping[str, Mapping[str, Any]],
+    all_profiles: Mapping[str, Mapping[str, Any]],
     active: Sequence[str],
 ) -> dict[str, Any]:
     tables = merged.tables
     project = tables["project"]
-    by_profile = _merge_profile_keys(known, active)
-    of_profile: dict[str, Any] = {key: by_profile[key] for key in _PROFILE_KEYS & by_profile.keys()}
-    defaults: dict[str, Any] = {**_DEFAULTS, **tables["defaults"], **of_profile}
+    by_profile = _merge_profile_keys(all_profiles, active)
+    profile_defaults: dict[str, Any] = {key: by_profile[key] for key in _PROFILE_KEYS & by_profile.keys()}
+    defaults: dict[str, Any] = {**_DEFAULTS, **tables["defaults"], **profile_defaults}
     secrets = {name: {**defaults, **table} for name, table in tables["secrets"].items()}
     _separate_clashing_entries(secrets)
     for table in secrets.values():
         if isinstance(table["required"], list):
             table["required"] = any(profile in table["required"] for profile in active)
     # omitted when empty, so that tables newer than `fw allow` do not change the digest of existing projects
-    new = {
+    optional_tables = {
         "agents": tables["agents"],
         "dotenv": dotenv_tables.compile_tables(layers, secrets),
         "members": dotenv_tables.compile_members(layers),
     }
     return {
-        **{name: table for name, table in new.items() if table},
+        **{name: table for name, table in optional_tables.items() if table},
         "schema": COMPILED_SCHEMA_VERSION,
         "project": project.get("name") or merged.services[-1],
         "profiles": list(active),
@@ -138,10 +138,10 @@ def _separate_clashing_entries(secrets: Mapping[str, dict[str, Any]]) -> None:
             taken.add(entry)
 
 
-def _merge_profile_keys(known: Mapping[str, Mapping[str, Any]], active: Sequence[str]) -> dict[str, Any]:
+def _merge_profile_keys(all_profiles: Mapping[str, Mapping[str, Any]], active: Sequence[str]) -> dict[str, Any]:
     table: dict[str, Any] = {}
     for profile in active:
-        table.update(known.get(profile, {}))
+        table.update(all_profiles.get(profile, {}))
     return table
 
 
@@ -168,9 +168,11 @@ def _check_required_version(
             if match is None:
                 yield ManifestProblem(place, 'requires must be a minimum version, such as ">=1.4"')
             elif tuple(int(part or 0) for part in match.groups()) > version:
-                has = ".".join(map(str, version))
+                installed = ".".join(map(str, version))
                 yield ManifestProblem(
-                    place, f"this project requires FactoryWager {text}, but {has} is installed", "upgrade FactoryWager"
+                    place,
+                    f"this project requires FactoryWager {text}, but {installed} is installed",
+                    "upgrade FactoryWager",
                 )
 
 
@@ -181,7 +183,7 @@ class _CrossFileChecker:
         self,
         layers: Sequence[ManifestLayer],
         merged: MergedManifest,
-        known: Mapping[str, Mapping[str, Any]],
+        all_profiles: Mapping[str, Mapping[str, Any]],
         active: Sequence[str],
     ) -> None:
         self._layers = layers
@@ -189,7 +191,7 @@ class _CrossFileChecker:
         self._tables = merged.tables
         self._secrets = merged.tables["secrets"]
         self._undeclared = 0
-        self._profiles = known
+        self._profiles = all_profiles
         self._active = active
         self._sources = {*BUILT_IN_SOURCES, *merged.tables["sources"]}
 
@@ -231,12 +233,14 @@ class _CrossFileChecker:
         elif source.get("kind") == "lease":
             yield from self._check_lease(name, source)
         elif "max_age" in source and not (source.get("kind") in ("file", "command") or source.get("readonly")):
-            what = f"max_age requires readonly = true on source {name}"
-            yield ManifestProblem(self._locate_path(("sources", name, "max_age")), what)
+            message = f"max_age requires readonly = true on source {name}"
+            yield ManifestProblem(self._locate_path(("sources", name, "max_age")), message)
         for key, kinds in _KINDS_BY_KEY.items():
             if key in source and source.get("kind", name) not in kinds:
-                what = f"{key} has no effect on source {name}; it applies only to sources of kind {' or '.join(kinds)}"
-                yield ManifestProblem(self._locate_path(("sources", name, key)), what)
+                message = (
+                    f"{key} has no effect on source {name}; it applies only to sources of kind {' or '.join(kinds)}"
+                )
+                yield ManifestProblem(self._locate_path(("sources", name, key)), message)
         for key, text in source.get("auth", {}).items():
             yield from self._check_credential(("sources", name, "auth", key), text)
 
@@ -314,8 +318,8 @@ class _CrossFileChecker:
             yield ManifestProblem(
                 self._locate_key(name, "field"), f"{name}: field must be a JSON pointer", "for example, /prod/key"
             )
-        least, most = table.get("min_length"), table.get("max_length")
-        if least is not None and most is not None and least > most:
+        min_length, max_length = table.get("min_length"), table.get("max_length")
+        if min_length is not None and max_length is not None and min_length > max_length:
             yield ManifestProblem(
                 self._locate_key(name, "max_length"), f"{name}: max_length must not be less than min_length"
             )
@@ -328,25 +332,27 @@ class _CrossFileChecker:
             hint = suggest_similar(error.near, FILTERS) if error.near else None
             yield ManifestProblem(place, f"{name}: invalid compose template at character {error.at + 1}: {error}", hint)
             return
-        for one in needed:
-            if one not in self._secrets:
+        for input_name in needed:
+            if input_name not in self._secrets:
                 self._undeclared += 1
-                hint = suggest_similar(one, self._secrets) if self._undeclared <= _MAX_SUGGESTIONS else None
-                yield ManifestProblem(place, f"{name}: compose refers to {one}, which is not declared", hint)
+                hint = suggest_similar(input_name, self._secrets) if self._undeclared <= _MAX_SUGGESTIONS else None
+                yield ManifestProblem(place, f"{name}: compose refers to {input_name}, which is not declared", hint)
 
     def _check_cycles(self) -> Iterator[ManifestProblem]:
         """Composed values that need each other; iterative, as a chain of them may be long."""
         needs: dict[str, list[str]] = {}
         for name, table in self._secrets.items():
             try:
-                needs[name] = [one for one in list_inputs(table.get("compose", "")) if one in self._secrets]
+                needs[name] = [
+                    input_name for input_name in list_inputs(table.get("compose", "")) if input_name in self._secrets
+                ]
             except ComposeError:
                 needs[name] = []  # reported already
         unsorted = needs.keys() - set(sort_by_inputs(needs))
         for name, needed in needs.items():
-            through = sorted(unsorted.intersection(needed))
-            if through:
-                message = f"{name}: compose has a circular reference through {' and '.join(through)}"
+            cycle = sorted(unsorted.intersection(needed))
+            if cycle:
+                message = f"{name}: compose has a circular reference through {' and '.join(cycle)}"
                 yield ManifestProblem(self._locate_key(name, "compose"), message)
 
     def _check_chains(self) -> Iterator[ManifestProblem]:
@@ -363,8 +369,8 @@ class _CrossFileChecker:
             if "chain" in table
         ]
         for place, chain in chains:
-            for link in chain:
-                source = link if isinstance(link, str) else link["source"]
+            for item in chain:
+                source = item if isinstance(item, str) else item["source"]
                 if source not in self._sources:
                     yield ManifestProblem(place, f"unknown source {source!r}", suggest_similar(source, self._sources))
 

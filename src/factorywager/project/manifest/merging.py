@@ -140,18 +140,18 @@ def _merge_declaration(
 ) -> Iterator[ManifestProblem]:
     secrets = merged.tables["secrets"]
     merged.origins.setdefault((name, DECLARATION_START), []).append(layer.tree.place(("secrets", name)))
-    here = len(merged.services) or 1
-    if is_imported(layer, name) and merged.homes.get(name, here) != here:
+    depth = len(merged.services) or 1
+    if is_imported(layer, name) and merged.homes.get(name, depth) != depth:
         for key in _UNINHERITED_KEYS:
             secrets.get(name, {}).pop(key, None)
-    merged.homes[name] = here if table.get("own") or is_imported(layer, name) else merged.homes.get(name, here)
+    merged.homes[name] = depth if table.get("own") or is_imported(layer, name) else merged.homes.get(name, depth)
     tables_in_order: list[tuple[TomlPath, Mapping[str, Any]]] = [
         ((), {key: value for key, value in table.items() if key != "profile"})
     ]
     tables_in_order += [(("profile", profile), table.get("profile", {}).get(profile, {})) for profile in profiles]
-    for below, keys in tables_in_order:
+    for subpath, keys in tables_in_order:
         for key, value in keys.items():
-            path: TomlPath = ("secrets", name, *below, key)
+            path: TomlPath = ("secrets", name, *subpath, key)
             if layer.role == "local" and name in secrets:
                 message = _check_local_override(secrets[name], key, value)
                 if message is not None:
@@ -176,7 +176,7 @@ def _check_local_override(secret: Mapping[str, Any], key: str, value: object) ->
         return None if secret.get("required") is False else "cannot remove the required variable"
     if key not in LOCAL_KEYS:
         return f"cannot change {key!r} for"
-    strict = secret.get("deliver")
-    if key == "deliver" and strict in ("broker", "never") and value not in (strict, "never"):
+    delivery = secret.get("deliver")
+    if key == "deliver" and delivery in ("broker", "never") and value not in (delivery, "never"):
         return "cannot loosen 'deliver' for"
     return None

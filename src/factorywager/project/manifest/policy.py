@@ -29,8 +29,8 @@ class DueDate(NamedTuple):
 
     def describe(self, now: datetime) -> str:
         """A clause for messages: ``is due for rotation on 2026-11-30 (rotate_after; last changed on 2026-09-01)``."""
-        is_due = "has been due for rotation since" if self.at <= now else "is due for rotation on"
-        return f"{is_due} {self.at:%Y-%m-%d} ({self.what}; {self.why})"
+        phrase = "has been due for rotation since" if self.at <= now else "is due for rotation on"
+        return f"{phrase} {self.at:%Y-%m-%d} ({self.what}; {self.why})"
 
 
 def has_policy(declaration: Declaration) -> bool:
@@ -59,8 +59,10 @@ def compute_due_date(declaration: Declaration, modified: datetime | None, expire
         expires = datetime.fromisoformat(declaration.expires).replace(tzinfo=UTC)
     if expires is not None:
         before = declaration.before_expiry
-        at = expires if before is None else expires - parse_duration(before)
-        dates.append(DueDate("expires" if before is None else "before_expiry", at, f"expiry date {expires:%Y-%m-%d}"))
+        due_at = expires if before is None else expires - parse_duration(before)
+        dates.append(
+            DueDate("expires" if before is None else "before_expiry", due_at, f"expiry date {expires:%Y-%m-%d}")
+        )
     return min(dates, key=lambda each: each.at, default=None)
 
 
@@ -76,8 +78,8 @@ def is_within_window(window: str, now: datetime) -> bool:
         first, last = map(time.fromisoformat, window.split("-"))
     except ValueError:
         raise ArgumentValueError("expected a time window such as 22:00-05:30") from None
-    at = now.time()
-    return first <= at < last if first <= last else not last <= at < first
+    time_of_day = now.time()
+    return first <= time_of_day < last if first <= last else not last <= time_of_day < first
 
 
 def parse_seconds(text: str) -> int:

@@ -45,5 +45,5 @@ def suggest_similar(name: str, known: Iterable[str]) -> str | None:
     """The hint for an unknown name: the known one that was probably meant."""
     from ...model.suggestions import suggest_name
 
-    near = suggest_name(name, known)
-    return f"did you mean {near}?" if near else None
+    suggestion = suggest_name(name, known)
+    return f"did you mean {suggestion}?" if suggestion else None

@@ -35,17 +35,17 @@ def check_inheritance(
                     yield ManifestProblem(place, f"profiles {name} and {parent} inherit from each other")
 
 
-def list_active_profiles(profiles: Mapping[str, Mapping[str, Any]], named: Sequence[str]) -> list[str]:
+def list_active_profiles(profiles: Mapping[str, Mapping[str, Any]], selected: Sequence[str]) -> list[str]:
     """Return the active profiles, lowest precedence first: each follows its parents.  Cycles are ignored."""
     found: list[str] = []
-    rest = [(name, False) for name in reversed(named)]
-    begun: set[str] = set()
-    while rest:
-        name, is_after_parents = rest.pop()
+    stack = [(name, False) for name in reversed(selected)]
+    visited: set[str] = set()
+    while stack:
+        name, is_after_parents = stack.pop()
         if is_after_parents:
             found.append(name)
-        elif name not in begun:
-            begun.add(name)
-            rest.append((name, True))
-            rest += [(parent, False) for parent in reversed(profiles.get(name, {}).get("inherits", ()))]
+        elif name not in visited:
+            visited.add(name)
+            stack.append((name, True))
+            stack += [(parent, False) for parent in reversed(profiles.get(name, {}).get("inherits", ()))]
     return found

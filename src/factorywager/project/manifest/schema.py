@@ -69,8 +69,8 @@ def _build_key_schema(key: ManifestKey) -> dict[str, Any]:
 
 
 def _build_chain_schema() -> dict[str, Any]:
-    link = _build_table_schema(CHAIN_ITEM, is_open=False) | {"required": ["source"]}
-    return {"type": "array", "minItems": 1, "items": {"oneOf": [{"type": "string"}, link]}}
+    item = _build_table_schema(CHAIN_ITEM, is_open=False) | {"required": ["source"]}
+    return {"type": "array", "minItems": 1, "items": {"oneOf": [{"type": "string"}, item]}}
 
 
 def _build_type_schema() -> dict[str, Any]:

@@ -16,11 +16,11 @@ TEAM_CHAIN: Final = ("store", "env", TEAM_SOURCE)  # a CI job that is no member 
 _COMMENT: Final = "# Secrets shared with the team are in factorywager.team.\n"
 
 
-def add_team_source(text: str, below: Sequence[str] = ()) -> str:
+def add_team_source(text: str, parent_tables: Sequence[str] = ()) -> str:
     """Return the text with the team file as a source of all variables, and as a sync remote if none exists.
 
     Args:
-        below: the tables above the project's own: those of ``pyproject.toml``.
+        parent_tables: the tables above the project's own: those of ``pyproject.toml``.
 
     Raises:
         UneditableManifestError: nothing can be added to the file as it is written.
@@ -28,28 +28,32 @@ def add_team_source(text: str, below: Sequence[str] = ()) -> str:
     import tomllib
 
     edited = text.replace("\r\n", "\n")
-    expected = own = tomllib.loads(edited)
-    for name in below:
-        own = own[name]
-    if TEAM_SOURCE in own.setdefault("sources", {}):
+    expected = table = tomllib.loads(edited)
+    for name in parent_tables:
+        table = table[name]
+    if TEAM_SOURCE in table.setdefault("sources", {}):
         raise UneditableManifestError(f"a different source named {TEAM_SOURCE} already exists")
-    own["sources"][TEAM_SOURCE] = {"kind": "team"}
+    table["sources"][TEAM_SOURCE] = {"kind": "team"}
     tables: list[tuple[tuple[str, ...], str]] = [(("sources", TEAM_SOURCE), 'kind = "team"')]
-    if "sync" not in own:
-        own["sync"] = {TEAM_SOURCE: {"store": "team"}}
+    if "sync" not in table:
+        table["sync"] = {TEAM_SOURCE: {"store": "team"}}
         tables.append((("sync", TEAM_SOURCE), 'store = "team"'))
     chain = f"chain = {format_toml_value(TEAM_CHAIN)}"
-    if "chain" in own.get("defaults", {}):
-        own["defaults"]["chain"].append(TEAM_SOURCE)
-        edited = _append_team_source(edited, (*below, "defaults", "chain"))
-    elif "defaults" in own:
-        own["defaults"]["chain"] = [*TEAM_CHAIN]
-        edited = insert_lines(edited, find_table_end(edited, (*below, "defaults")), f"{chain}\n", gap="\n")
+    if "chain" in table.get("defaults", {}):
+        table["defaults"]["chain"].append(TEAM_SOURCE)
+        edited = _append_team_source(edited, (*parent_tables, "defaults", "chain"))
+    elif "defaults" in table:
+        table["defaults"]["chain"] = [*TEAM_CHAIN]
+        edited = insert_lines(edited, find_table_end(edited, (*parent_tables, "defaults")), f"{chain}\n", gap="\n")
     else:
-        own["defaults"] = {"chain": [*TEAM_CHAIN]}
+        table["defaults"] = {"chain": [*TEAM_CHAIN]}
         tables.append((("defaults",), chain))
-    new_tables = "\n".join(f"[{'.'.join(map(format_toml_key, (*below, *names)))}]\n{line}\n" for names, line in tables)
-    edited = insert_lines(edited, find_table_end(edited, (*below, "project")), f"{_COMMENT}{new_tables}", gap="\n\n")
+    new_tables = "\n".join(
+        f"[{'.'.join(map(format_toml_key, (*parent_tables, *names)))}]\n{line}\n" for names, line in tables
+    )
+    edited = insert_lines(
+        edited, find_table_end(edited, (*parent_tables, "project")), f"{_COMMENT}{new_tables}", gap="\n\n"
+    )
     return verify_edit(edited, expected, text)
 
 

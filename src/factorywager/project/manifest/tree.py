@@ -72,24 +72,24 @@ def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    begins = [0, *(one.end() for one in re.finditer("\n", text))]
-    return ValueTree(file, values, {path: _locate_offset(file, begins, at) for path, at in walk.keys.items()})
+    line_starts = [0, *(one.end() for one in re.finditer("\n", text))]
+    return ValueTree(file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.keys.items()})
 
 
 def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:
-    where = _WHERE.search(message)
+    position = _WHERE.search(message)
     lines = text.count("\n") + 1
-    place = FilePlace(file, int(where[1]), int(where[2])) if where else FilePlace(file, lines)
+    place = FilePlace(file, int(position[1]), int(position[2])) if position else FilePlace(file, lines)
     if text.split("\n")[place.line - 1].startswith(_CONFLICT):
         return ManifestProblem(place, "unresolved git merge conflict")
     return ManifestProblem(place, f"invalid TOML: {describe_toml_error(message)}")
 
 
-def _locate_offset(file: str, begins: list[int], at: int) -> FilePlace:
+def _locate_offset(file: str, line_starts: list[int], at: int) -> FilePlace:
     from bisect import bisect_right
 
-    line = bisect_right(begins, at)
-    return FilePlace(file, line, at - begins[line - 1] + 1)
+    line = bisect_right(line_starts, at)
+    return FilePlace(file, line, at - line_starts[line - 1] + 1)
 
 
 def _stringify_dates(value: Any) -> Any:
@@ -105,10 +105,10 @@ def _stringify_dates(value: Any) -> Any:
 
 def _measure_depth(value: object) -> int:
     """The depth of a value's nesting; iterative, as `tomllib` allows deep nesting."""
-    deepest, rest = 0, [(value, 0)]
-    while rest:
-        one, depth = rest.pop()
+    deepest, stack = 0, [(value, 0)]
+    while stack:
+        node, depth = stack.pop()
         deepest = max(deepest, depth)
-        inner = one.values() if isinstance(one, dict) else one if isinstance(one, list) else ()
-        rest += [(each, depth + 1) for each in inner]
+        inner = node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
+        stack += [(each, depth + 1) for each in inner]
     return deepest

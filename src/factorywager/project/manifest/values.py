@@ -66,10 +66,16 @@ def _build_limits(name: str, options: Mapping[str, Any]) -> dict[str, Any]:
         case "port":
             return {"minimum": 1, "maximum": 65_535}
         case "int" | "float":
-            return {word: options[key] for word, key in (("minimum", "min"), ("maximum", "max")) if key in options}
+            return {
+                keyword: options[key] for keyword, key in (("minimum", "min"), ("maximum", "max")) if key in options
+            }
         case "enum":
             return {"enum": list(options["values"])}
         case "string":
-            least, most = (options.get("length", options.get(key)) for key in ("min_length", "max_length"))
-            return {word: limit for word, limit in (("minLength", least), ("maxLength", most)) if limit is not None}
+            min_length, max_length = (options.get("length", options.get(key)) for key in ("min_length", "max_length"))
+            return {
+                keyword: limit
+                for keyword, limit in (("minLength", min_length), ("maxLength", max_length))
+                if limit is not None
+            }
     return {}

@@ -25,14 +25,14 @@ class UneditableManifestError(ValueError):
     """The manifest is formatted in a way that cannot be edited automatically."""
 
 
-def format_declaration(variable: str, keys: Mapping[str, Any], below: Sequence[str] = ()) -> str:
+def format_declaration(variable: str, keys: Mapping[str, Any], parent_tables: Sequence[str] = ()) -> str:
     """One declaration as a table.
 
     Args:
         keys: keys of the grammar.
-        below: the tables above ``secrets``: those of ``pyproject.toml``.
+        parent_tables: the tables above ``secrets``: those of ``pyproject.toml``.
     """
-    lines = [_format_head((*below, "secrets", variable))]
+    lines = [_format_head((*parent_tables, "secrets", variable))]
     for name, each in keys.items():
         if name == "profile":
             lines += [
@@ -44,7 +44,11 @@ def format_declaration(variable: str, keys: Mapping[str, Any], below: Sequence[s
 
 
 def add_declarations(
-    text: str, declarations: Mapping[str, Mapping[str, Any]], below: Sequence[str] = (), *, compact: bool = False
+    text: str,
+    declarations: Mapping[str, Mapping[str, Any]],
+    parent_tables: Sequence[str] = (),
+    *,
+    compact: bool = False,
 ) -> str:
     """The text of a file with more declarations.  In a file with a ``[secrets]`` table, each one is a line of it.
 
@@ -57,26 +61,28 @@ def add_declarations(
     """
     import tomllib
 
-    plain = text.replace("\r\n", "\n")
-    expected = inner = tomllib.loads(plain)
-    for name in (*below, "secrets"):
+    normalized = text.replace("\r\n", "\n")
+    expected = inner = tomllib.loads(normalized)
+    for name in (*parent_tables, "secrets"):
         inner = inner.setdefault(name, {})
     inner.update({variable: dict(keys) for variable, keys in declarations.items()})
-    head = _format_head((*below, "secrets"))
+    header = _format_head((*parent_tables, "secrets"))
     lines = write_document(declarations)
-    table = re.search(rf"(?m)^{re.escape(head)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", plain)
-    tries = [] if table is None else [f"{plain[: table.end()]}{lines}{plain[table.end() :]}"]
-    end = find_table_end(plain, (*below, "secrets"))
+    table = re.search(
+        rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", normalized
+    )
+    candidates = [] if table is None else [f"{normalized[: table.end()]}{lines}{normalized[table.end() :]}"]
+    end = find_table_end(normalized, (*parent_tables, "secrets"))
     if compact and table is None:
-        tries.append(insert_lines(plain, end, f"{head}\n{lines}", gap="\n\n"))
-    for edited in tries:
+        candidates.append(insert_lines(normalized, end, f"{header}\n{lines}", gap="\n\n"))
+    for edited in candidates:
         with suppress(UneditableManifestError):
             return verify_edit(edited, expected, text)
-    tables = "\n".join(format_declaration(variable, keys, below) for variable, keys in declarations.items())
-    return verify_edit(insert_lines(plain, end, tables, gap="\n\n"), expected, text)
+    tables = "\n".join(format_declaration(variable, keys, parent_tables) for variable, keys in declarations.items())
+    return verify_edit(insert_lines(normalized, end, tables, gap="\n\n"), expected, text)
 
 
-def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> str:
+def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = ()) -> str:
     """The text of a file without one of its declarations, also in ``[dotenv]``. Comments around it stay.
 
     Raises:
@@ -84,19 +90,19 @@ def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> s
     """
     import tomllib
 
-    plain, path = text.replace("\r\n", "\n"), (*below, "secrets", variable)
-    walk = TomlWalk(plain)
+    normalized, path = text.replace("\r\n", "\n"), (*parent_tables, "secrets", variable)
+    walk = TomlWalk(normalized)
     for _ in walk.leaves():
         pass
-    begin = plain.rfind("\n", 0, walk.keys[path]) + 1
-    lines = plain[begin : find_table_end(plain, path)].splitlines(keepends=True)
+    begin = normalized.rfind("\n", 0, walk.keys[path]) + 1
+    lines = normalized[begin : find_table_end(normalized, path)].splitlines(keepends=True)
     while lines and lines[-1].strip()[:1] in ("", "#"):
         lines.pop()
-    before, after = plain[:begin], plain[begin + sum(map(len, lines)) :]
+    before, after = normalized[:begin], normalized[begin + sum(map(len, lines)) :]
     if before.endswith("\n\n") and after[:1] in ("", "\n"):
         before = before[:-1]
-    expected = inner = tomllib.loads(plain)
-    for name in below:
+    expected = inner = tomllib.loads(normalized)
+    for name in parent_tables:
         inner = inner[name]
     del inner["secrets"][variable]
     if not inner["secrets"] and _format_head(path[:-1]) not in before:
@@ -104,7 +110,7 @@ def remove_declaration(text: str, variable: str, below: Sequence[str] = ()) -> s
     edited = verify_edit(before + after, expected, text)
     listed = inner.get("dotenv", {}).get("variables", [])
     kept = {"variables": [name for name in listed if name != variable]}
-    return set_keys(edited, (*below, "dotenv"), kept) if variable in listed else edited
+    return set_keys(edited, (*parent_tables, "dotenv"), kept) if variable in listed else edited
 
 
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
@@ -117,15 +123,15 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
 
     if not keys:
         return text
-    plain = text.replace("\r\n", "\n")
-    expected = inner = tomllib.loads(plain)
+    normalized = text.replace("\r\n", "\n")
+    expected = inner = tomllib.loads(normalized)
     for each in table[:-1]:
         inner = inner.setdefault(each, {})
     if table[-1] not in inner:
         inner[table[-1]] = dict(keys)
         lines = write_document(keys)
-        at = find_table_end(plain, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
-        return verify_edit(insert_lines(plain, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
+        at = find_table_end(normalized, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
+        return verify_edit(insert_lines(normalized, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
     existing = inner[table[-1]]
     for name, new_value in keys.items():
         before, existing[name] = existing.get(name), new_value
@@ -150,9 +156,9 @@ def _format_head(table: Sequence[str]) -> str:
     return f"[{'.'.join(map(format_toml_key, table))}]"
 
 
-def _verify_any(tries: Iterable[str], expected: Mapping[str, Any], before: str) -> str:
+def _verify_any(candidates: Iterable[str], expected: Mapping[str, Any], before: str) -> str:
     """The first of these texts that has the expected values."""
-    for edited in islice(tries, _MAX_ATTEMPTS):
+    for edited in islice(candidates, _MAX_ATTEMPTS):
         with suppress(UneditableManifestError):
             return verify_edit(edited, expected, before)
     raise UneditableManifestError(_CANNOT_EDIT)
@@ -166,23 +172,23 @@ def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str
     """
     import tomllib
 
-    plain = text.replace("\r\n", "\n")
-    expected = inner = tomllib.loads(plain)
+    normalized = text.replace("\r\n", "\n")
+    expected = inner = tomllib.loads(normalized)
     for each in table:
         inner = inner[each]
     inner[name] = new_value
     line = f"{format_toml_key(name)} = {format_toml_value(new_value)}"
-    walk = TomlWalk(plain)
+    walk = TomlWalk(normalized)
     ends = [leaf.end for leaf in walk.leaves() if leaf.path[: len(table)] == table][::-1]
     # The key belongs after the table's last one.  Not each end of a value is the end of a key, so the result decides.
-    tries = [(plain.find("\n", at) + 1 or len(plain), f"{line}\n") for at in (*ends, walk.keys[table])]
-    tries += [(at, f", {line}") for at in ends[:1]]
-    if (empty := _EMPTY.match(plain, walk.keys[table])) is not None:
-        return verify_edit(f"{plain[: empty.start(1)]}{{ {line} }}{plain[empty.end() :]}", expected, text)
-    for at, more in tries:
-        before = plain[:at] if more[0] == "," or plain[:at].endswith("\n") else f"{plain}\n"
+    candidates = [(normalized.find("\n", at) + 1 or len(normalized), f"{line}\n") for at in (*ends, walk.keys[table])]
+    candidates += [(at, f", {line}") for at in ends[:1]]
+    if (empty := _EMPTY.match(normalized, walk.keys[table])) is not None:
+        return verify_edit(f"{normalized[: empty.start(1)]}{{ {line} }}{normalized[empty.end() :]}", expected, text)
+    for at, addition in candidates:
+        before = normalized[:at] if addition[0] == "," or normalized[:at].endswith("\n") else f"{normalized}\n"
         with suppress(UneditableManifestError):
-            return verify_edit(f"{before}{more}{plain[at:]}", expected, text)
+            return verify_edit(f"{before}{addition}{normalized[at:]}", expected, text)
     raise UneditableManifestError(_CANNOT_EDIT)
 
 
@@ -194,25 +200,25 @@ def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     """
     import tomllib
 
-    plain = text.replace("\r\n", "\n")
-    expected = tomllib.loads(plain)
+    normalized = text.replace("\r\n", "\n")
+    expected = tomllib.loads(normalized)
     inner: Any = expected
     for each in path:
         inner = inner[each]
     inner.append(item)
-    walk = TomlWalk(plain)
+    walk = TomlWalk(normalized)
     items = [leaf for leaf in walk.leaves() if leaf.path[:-1] == path]
     if not items:
-        at = plain.index("[", walk.keys[path]) + 1
-        return verify_edit(f"{plain[:at]}{format_toml_value(item)}{plain[at:]}", expected, text)
+        at = normalized.index("[", walk.keys[path]) + 1
+        return verify_edit(f"{normalized[:at]}{format_toml_value(item)}{normalized[at:]}", expected, text)
     begin, end = items[-1].begin, items[-1].end
-    indent = plain[plain.rfind("\n", 0, begin) + 1 : begin]
-    rest = _REST.match(plain, end)
+    indent = normalized[normalized.rfind("\n", 0, begin) + 1 : begin]
+    rest = _REST.match(normalized, end)
     if indent.strip() or rest is None:
-        return verify_edit(f"{plain[:end]}, {format_toml_value(item)}{plain[end:]}", expected, text)
+        return verify_edit(f"{normalized[:end]}, {format_toml_value(item)}{normalized[end:]}", expected, text)
     comma = rest[1]  # on a line of its own: so is the new one, and a comment stays where it is
-    more = f"{rest[0] if comma else f',{rest[0]}'}{indent}{format_toml_value(item)}{comma}\n"
-    return verify_edit(f"{plain[:end]}{more}{plain[rest.end() :]}", expected, text)
+    addition = f"{rest[0] if comma else f',{rest[0]}'}{indent}{format_toml_value(item)}{comma}\n"
+    return verify_edit(f"{normalized[:end]}{addition}{normalized[rest.end() :]}", expected, text)
 
 
 def insert_lines(text: str, at: int, lines: str, gap: str) -> str:
@@ -243,8 +249,8 @@ def find_table_end(text: str, path: tuple[str, ...]) -> int:
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    own = [at for each, at in walk.keys.items() if each[: len(path)] == path]
-    last = max(own, default=len(text))
+    offsets = [at for each, at in walk.keys.items() if each[: len(path)] == path]
+    last = max(offsets, default=len(text))
     following = [at for each, at in walk.keys.items() if at > last and each[: len(path)] != path]
     if not following:
         return len(text)

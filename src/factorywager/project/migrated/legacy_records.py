@@ -64,9 +64,9 @@ def _convert(entries: VaultEntries) -> None:
     # The key stays as well: if the earlier version is used again, its fingerprints are under a key that is known here.
     key = entries.get(Ref(LEGACY_SERVICE, KEY.name))
     if key is not None:
-        now = entries.get(KEY)
-        if now != key:
-            entries.set(KEY if now is None else PREVIOUS_KEY, key, None)
+        current_key = entries.get(KEY)
+        if current_key != key:
+            entries.set(KEY if current_key is None else PREVIOUS_KEY, key, None)
     for info in entries.list(LEGACY_SERVICE):
         if info.name != KEY.name and (value := entries.get(Ref(LEGACY_SERVICE, info.name))) is not None:
             name = _to_current_name(info.name)
@@ -77,8 +77,8 @@ def _convert(entries: VaultEntries) -> None:
 def _to_current_name(name: str) -> str:
     if name == KEY.name or name.startswith(_JOURNAL):
         return name
-    identity, _, kept = name.partition("/")
-    return f"{identity}/kept/{kept}"
+    identity, _, saved_name = name.partition("/")
+    return f"{identity}/kept/{saved_name}"
 
 
 def _to_legacy_name(name: str) -> str:
@@ -104,9 +104,9 @@ def _convert_journal(document: dict[str, Any]) -> Journal[FileNote]:
             **file,
             service=document["service"],
             treatment=FileTreatment(document["treatment"]),
-            entries=tuple(own),
+            entries=tuple(file_entries),
             begun=None if file["after"] else False,
         )
-        for file, own in zip(document["files"], entries, strict=True)
+        for file, file_entries in zip(document["files"], entries, strict=True)
     )
     return Journal(document["identity"], document["begun"], document["undo_until"], _STAGES[document["stage"]], files)

@@ -159,8 +159,10 @@ class DeclarationDrafts:
             draft.types.append(proposed)
         judgement = judge_value(name, found.value, secret=found.secret, example=example)
         if judgement.stays and "{{" in found.value and classify_name(name, "") is not True:
-            around = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))  # loaders pass {{…}} on as text
-            judgement = around if around.why_not == "configuration" else judgement
+            without_template = judge_value(
+                name, re.sub(r"\{\{[^{}]*\}\}", "", found.value)
+            )  # loaders pass {{…}} on as text
+            judgement = without_template if without_template.why_not == "configuration" else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
         elif judgement.why_not == "configuration" or judgement.why_not.startswith("public"):
@@ -295,9 +297,9 @@ def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[st
         keys.setdefault("required", False)
     if not _is_secret(name, draft, keys.get("type")):
         keys.setdefault("secret", False)
-    here = draft.entry is not None and draft.entry.service == service
+    is_in_service = draft.entry is not None and draft.entry.service == service
     entry = (
-        draft.entry.name if draft.entry is not None and here else name_for_variable(service or "", name)
+        draft.entry.name if draft.entry is not None and is_in_service else name_for_variable(service or "", name)
     )  # as `migrate` does
     if entry != entry_name(name):
         keys.setdefault("name", entry)

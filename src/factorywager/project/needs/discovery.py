@@ -112,9 +112,9 @@ def _add_direnv_script(
     drafts: DeclarationDrafts, path: str, deadline: Deadline, on_skip: Callable[[str, FactoryWagerError], None]
 ) -> Flow[None]:
     """Add the variables that direnv's script sets and reads, then those of the files that it loads."""
-    waiting, seen = [path], set()
-    while waiting:
-        file = waiting.pop(0)
+    pending, seen = [path], set()
+    while pending:
+        file = pending.pop(0)
         if (real := os.path.realpath(file)) in seen:
             continue
         seen.add(real)
@@ -133,7 +133,7 @@ def _add_direnv_script(
                 other = os.path.normpath(os.path.join(os.path.dirname(file), os.fsdecode(found["path"])))
                 other = os.path.join(other, _DIRENV) if os.path.isdir(other) else other
                 if os.path.exists(other) or not found["maybe"]:
-                    waiting.append(other)
+                    pending.append(other)
 
 
 def _add_foreign_manifest(
@@ -146,9 +146,9 @@ def _add_foreign_manifest(
     """Add the variables of a tool's manifest, then those of the manifests that it includes, which have lower
     precedence.
     """
-    foreign_format, waiting, seen = _FOREIGN_FORMATS[name], [foreign_manifests.IncludedFile(path)], set()
-    while waiting:
-        included = waiting.pop(0)
+    foreign_format, pending, seen = _FOREIGN_FORMATS[name], [foreign_manifests.IncludedFile(path)], set()
+    while pending:
+        included = pending.pop(0)
         file = os.path.join(included.path, name) if os.path.isdir(included.path) else included.path
         if (real := os.path.realpath(file)) in seen:
             continue
@@ -160,7 +160,7 @@ def _add_foreign_manifest(
                     drafts.add_foreign_declaration(file, declaration)
             folder = os.path.dirname(file)
             for each in foreign_format.includes(raw, file):
-                waiting.append(each._replace(path=os.path.normpath(os.path.join(folder, each.path))))
+                pending.append(each._replace(path=os.path.normpath(os.path.join(folder, each.path))))
         except FactoryWagerError as error:
             if file == path:
                 raise

@@ -69,8 +69,8 @@ def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
             if profile != "default" and (entry := table.get(name)) is not None
             if _is_required(entry) != keys.get("required", True)
         }
-        abouts = [table.get(name, {}).get("description") for table in profiles.values()]
-        about = next((each for each in abouts if isinstance(each, str)), None)
+        descriptions = [table.get(name, {}).get("description") for table in profiles.values()]
+        about = next((each for each in descriptions if isinstance(each, str)), None)
         if about is not None:
             keys["about"] = about
         if others:
@@ -78,8 +78,8 @@ def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
         groups = _read_groups(base.get(name, {}))
         if groups:
             keys.pop("required", None)  # the rule decides
-        where = next(profile for profile, table in profiles.items() if name in table)
-        yield ForeignDeclaration(name, tree.place(("profiles", where, name)).line, keys, groups)
+        first_profile = next(profile for profile, table in profiles.items() if name in table)
+        yield ForeignDeclaration(name, tree.place(("profiles", first_profile, name)).line, keys, groups)
 
 
 def list_secretspec_extends(raw: bytes, file: str) -> list[IncludedFile]:
@@ -123,15 +123,15 @@ def read_fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     tables: list[tuple[tuple[str, ...], Any]] = [((), tree.values.get("secrets"))]
     for profile, inner in _select_tables(tree.values.get("profiles")).items():
         tables.append((("profiles", profile), inner.get("secrets")))
-    for above, table in tables:
+    for parents, table in tables:
         for name, entry in table.items() if isinstance(table, Mapping) else ():
             if name in seen or not VARIABLE_NAME.fullmatch(name):
                 continue
             seen.add(name)
             keys = _convert_fnox(entry if isinstance(entry, Mapping) else {})
-            if above:
+            if parents:
                 keys["required"] = False  # in the other profiles
-            yield ForeignDeclaration(name, tree.place((*above, "secrets", name)).line, keys)
+            yield ForeignDeclaration(name, tree.place((*parents, "secrets", name)).line, keys)
 
 
 def list_fnox_imports(raw: bytes, file: str) -> list[IncludedFile]:

@@ -75,14 +75,16 @@ class InitialManifest(NamedTuple):
         if self.service not in (None, self.project):
             lines.append(f"service = {format_toml_value(self.service)}")
         parts = [_HEAD, "\n".join(lines) + "\n"]
-        named = [name for keys in self.declarations.values() for name in keys.get("profile", {})]
-        named += [name for keys in self.declarations.values() for name in _list_required_profiles(keys.get("required"))]
-        profiles = dict.fromkeys([*named, *self.profiles])
+        profile_names = [name for keys in self.declarations.values() for name in keys.get("profile", {})]
+        profile_names += [
+            name for keys in self.declarations.values() for name in _list_required_profiles(keys.get("required"))
+        ]
+        profiles = dict.fromkeys([*profile_names, *self.profiles])
         if profiles:
             parts.append("".join(f'[profiles.{format_toml_key(name)}]\ninherits = ["default"]\n' for name in profiles))
-        asked = {source for keys in self.declarations.values() for source in keys.get("chain", ())}
+        used_sources = {source for keys in self.declarations.values() for source in keys.get("chain", ())}
         for source, file in self.staying.items():
-            if source in asked:
+            if source in used_sources:
                 parts.append(
                     f"# Values that are not in the store are read from {file}.\n[sources.{source}]\nkind = "
                     f'"file"\npath = "{file}"\n'

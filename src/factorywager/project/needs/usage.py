@@ -70,42 +70,42 @@ def find_env_reads(
     skipped: set[str] = set()  # several Compose files may include the same one
     rules = ScanRules((), (GITIGNORE, FWIGNORE))
     rules.set_root(directory)
-    waiting = [(directory, "")]
-    while waiting:
-        here, project = waiting.pop()
+    pending = [(directory, "")]
+    while pending:
+        current, project = pending.pop()
         try:
-            with os.scandir(here) as listing:
+            with os.scandir(current) as listing:
                 entries = sorted(listing, key=lambda entry: entry.name)
         except OSError:
             continue
         names = {entry.name for entry in entries}
-        if here != directory and _is_skipped_directory(here, names):
+        if current != directory and _is_skipped_directory(current, names):
             continue
-        rules.enter_directory(here, names)
-        if here != directory and has_manifest(here, names):
-            project = os.path.relpath(here, directory)
-        below = []
+        rules.enter_directory(current, names)
+        if current != directory and has_manifest(current, names):
+            project = os.path.relpath(current, directory)
+        subdirectories = []
         for entry in entries:
             if is_link(entry):
                 continue
             if entry.is_dir():
                 if not entry.name.startswith(".") and not rules.check_excluded(entry.path, True):
-                    below.append((entry.path, project))
+                    subdirectories.append((entry.path, project))
             elif entry.is_file() and not rules.check_excluded(entry.path, False):
                 count += 1
                 progress(Progress("scanning source code", count))
                 for path in [entry.path, *(_list_included(entry.path) if is_compose(entry.name) else ())]:
-                    shown = os.path.relpath(path, directory)
+                    relative = os.path.relpath(path, directory)
                     try:
                         yield from (
-                            LocatedRead(shown, use, project)
+                            LocatedRead(relative, use, project)
                             for use in find_reads_in_file(path, is_included=path != entry.path)
                         )
                     except CorruptError as error:
                         if path not in skipped:
-                            skip(shown, error)
+                            skip(relative, error)
                         skipped.add(path)
-        waiting += reversed(below)
+        pending += reversed(subdirectories)
 
 
 def _list_included(path: str) -> Iterator[str]:
@@ -200,10 +200,10 @@ def compare_with_code(manifest: Manifest, directory: str, progress: OnProgress =
         by_name.setdefault(each.use.name, []).append(each)
     known = _list_known_variables(manifest)
     undeclared = [
-        UndeclaredUse(name, own)
+        UndeclaredUse(name, direct_uses)
         for name, uses in sorted(by_name.items())
         if name not in known and not is_ambient_variable(name) and not name.startswith(PREFIX)
-        if (own := [each for each in uses if not each.project])
+        if (direct_uses := [each for each in uses if not each.project])
     ]
     composed = {name for each in manifest.declarations.values() for name in list_inputs(each.compose or "")}
     unused = {

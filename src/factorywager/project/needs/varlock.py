@@ -86,44 +86,44 @@ def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
     items: list[_Item] = []
     header: list[str] = []
     above: list[str] = []
-    at, line = 0, 1
-    while at < len(text):
-        begin = at
-        item = _ITEM.match(text, at)
+    offset, line = 0, 1
+    while offset < len(text):
+        begin = offset
+        item = _ITEM.match(text, offset)
         if item is not None:
             end = _find_value_end(text, item.end())
-            at = _find_line_end(text, end)
-            comment = text[end:at].strip().removeprefix("#").strip()
+            offset = _find_line_end(text, end)
+            comment = text[end:offset].strip().removeprefix("#").strip()
             value = text[item.end() : end].strip()
             items.append(_Item(item[1], line, above, value, _map_decorators([*above, comment])))
             above = []
         else:
-            at = _find_line_end(text, at)
-            written = text[begin:at].strip()
+            offset = _find_line_end(text, offset)
+            written = text[begin:offset].strip()
             if written.startswith("#") and not _DIVIDER.match(written):
                 above.append(written.removeprefix("#").strip())
             else:  # an empty line or a divider ends a comment
                 header += [] if items else above
                 above = []
-        at += 1
-        line += text.count("\n", begin, at)
+        offset += 1
+        line += text.count("\n", begin, offset)
     return items, header
 
 
-def _find_line_end(text: str, at: int) -> int:
-    end = text.find("\n", at)
+def _find_line_end(text: str, offset: int) -> int:
+    end = text.find("\n", offset)
     return len(text) if end < 0 else end
 
 
-def _find_value_end(text: str, at: int) -> int:
+def _find_value_end(text: str, offset: int) -> int:
     """The end of a value, which may have several lines: in quotes, or in the parentheses of a function."""
-    quoted = _QUOTED.match(text, at)
+    quoted = _QUOTED.match(text, offset)
     if quoted is not None:
         return quoted.end()
-    opened = _OPENS.match(text, at)
+    opened = _OPENS.match(text, offset)
     if opened is None:
-        plain = _PLAIN.match(text, at)
-        return plain.end() if plain else at
+        plain = _PLAIN.match(text, offset)
+        return plain.end() if plain else offset
     depth, end = 1, opened.end()
     while end < len(text) and depth:
         inner = _QUOTED.match(text, end)
@@ -156,8 +156,8 @@ def _find_secrets(items: list[_Item], default: str) -> set[str]:
     public = _unquote(prefix[1]) if prefix else ""
     secret = set()
     for item in items:
-        otherwise = default != "false" and not (public and item.name.startswith(public))
-        if _is_secret(item, otherwise=otherwise):
+        by_default = default != "false" and not (public and item.name.startswith(public))
+        if _is_secret(item, by_default=by_default):
             secret.add(item.name)
     while derived := {
         item.name
@@ -169,14 +169,14 @@ def _find_secrets(items: list[_Item], default: str) -> set[str]:
     return secret
 
 
-def _is_secret(item: _Item, *, otherwise: bool) -> bool:
+def _is_secret(item: _Item, *, by_default: bool) -> bool:
     decorators = item.said
     if any(name.lower() == "sensitive" for name in decorators):
         return decorators.get("sensitive") != "false" or "public" in decorators
     if "public" in decorators:
         return decorators["public"] != "true"
-    asked = set() if _QUOTED.match(item.value) else set(_FUNCTION.findall(item.value))
-    return otherwise or not asked <= _LOCAL_FUNCTIONS
+    functions = set() if _QUOTED.match(item.value) else set(_FUNCTION.findall(item.value))
+    return by_default or not functions <= _LOCAL_FUNCTIONS
 
 
 def _build_keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
@@ -199,11 +199,11 @@ def _build_keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
     return keys
 
 
-def _is_required(decorators: Mapping[str, str], otherwise: bool) -> bool:
+def _is_required(decorators: Mapping[str, str], by_default: bool) -> bool:
     """Whether a value is always required; the program itself handles conditions."""
     if "optional" in decorators:
         return decorators["optional"] == "false"
-    return decorators["required"] == "true" if "required" in decorators else otherwise
+    return decorators["required"] == "true" if "required" in decorators else by_default
 
 
 def _convert_type(text: str) -> Any:

@@ -40,7 +40,10 @@ def decrypt_age_file(
         stdin = bytes(view) + b"\n"
     passed = {name: text for name, text in environment.items() if name in _PASSED_VARIABLES}
     finished: ProcessResult = yield RunProcess(
-        Command([program, "--decrypt", "--identity", "-", path], passed), deadline, given=stdin, longest=max_bytes
+        Command([program, "--decrypt", "--identity", "-", path], passed),
+        deadline,
+        stdin_data=stdin,
+        max_output=max_bytes,
     )
     if finished.status:  # age's own message may quote the identity
         raise AuthenticationError(

@@ -41,54 +41,54 @@ def read_references(
 
     .. versionadded:: 1.4
     """
-    answer = ReferenceResults({}, {})
+    results = ReferenceResults({}, {})
     stores: dict[str | None, dict[str, list[Reference]]] = {}
     for reference in dict.fromkeys(references):
         service = reference.ref.service
         if is_reserved(service):
-            answer.failures[reference] = AccessDeniedError(
+            results.failures[reference] = AccessDeniedError(
                 f"the service {service} is reserved for FactoryWager's own data"
             )
         elif not may_reach(reference.ref):
-            answer.failures[reference] = AccessDeniedError(
+            results.failures[reference] = AccessDeniedError(
                 f"the reference to {reference.ref} points outside this project",
                 hint="review the manifest and the variables, then run `fw allow`",
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)
     operations.unlocker.announce(
-        lambda: [each.ref for services in stores.values() for every in services.values() for each in every]
+        lambda: [each.ref for services in stores.values() for group in services.values() for each in group]
     )
     try:
         for provider, services in stores.items():
             if provider is None:
-                yield from _read(operations, services, answer)
+                yield from _read(operations, services, results)
             else:
-                yield from _read_elsewhere(operations, provider, services, answer)
+                yield from _read_elsewhere(operations, provider, services, results)
     except BaseException:
-        for value in answer.values.values():
+        for value in results.values.values():
             value.wipe()
         raise
-    return answer
+    return results
 
 
 def _read_elsewhere(
-    operations: Operations, provider: str, services: Mapping[str, list[Reference]], answer: ReferenceResults
+    operations: Operations, provider: str, services: Mapping[str, list[Reference]], results: ReferenceResults
 ) -> Flow[None]:
     from ...stores.registry import open_named
 
     try:
         other = operations.on(open_named(provider))
     except FactoryWagerError as error:
-        answer.failures.update(dict.fromkeys((each for every in services.values() for each in every), error))
+        results.failures.update(dict.fromkeys((each for group in services.values() for each in group), error))
         return
     try:
-        yield from _read(other, services, answer)
+        yield from _read(other, services, results)
     finally:
         other.close()
 
 
-def _read(operations: Operations, services: Mapping[str, list[Reference]], answer: ReferenceResults) -> Flow[None]:
+def _read(operations: Operations, services: Mapping[str, list[Reference]], results: ReferenceResults) -> Flow[None]:
     for service, references in services.items():
         current = [each for each in references if each.version is None]
         try:
@@ -98,31 +98,31 @@ def _read(operations: Operations, services: Mapping[str, list[Reference]], answe
                 for reference in current:
                     name = reference.ref.name
                     if name in found.unreadable:
-                        answer.failures[reference] = found.unreadable[name]
+                        results.failures[reference] = found.unreadable[name]
                     elif name in found:
-                        _add_result(operations, reference, Secret(found[name].bytes), answer)
+                        _add_result(operations, reference, Secret(found[name].bytes), results)
                 for value in found.values():
                     value.wipe()
             for reference in references:
                 if reference.version is not None:
                     previous = yield from operations.get_version(reference.ref, reference.version)
                     if previous is not None:
-                        _add_result(operations, reference, previous, answer)
+                        _add_result(operations, reference, previous, results)
         except FactoryWagerError as error:
-            rest = [each for each in references if each not in answer.values and each not in answer.failures]
-            answer.failures.update(dict.fromkeys(rest, error))
+            rest = [each for each in references if each not in results.values and each not in results.failures]
+            results.failures.update(dict.fromkeys(rest, error))
 
 
-def _add_result(operations: Operations, reference: Reference, value: Secret, answer: ReferenceResults) -> None:
+def _add_result(operations: Operations, reference: Reference, value: Secret, results: ReferenceResults) -> None:
     if reference.field is not None:
         from ...operations.follow import select_field
 
         try:
             value = select_field(operations, reference.ref, value, reference.field)
         except FactoryWagerError as error:
-            answer.failures[reference] = error
+            results.failures[reference] = error
             return
-    answer.values[reference] = value
+    results.values[reference] = value
 
 
 def build_not_found_error(operations: Operations, missing: Mapping[str, Reference]) -> Flow[NotFoundError]:
@@ -138,16 +138,18 @@ def build_not_found_error(operations: Operations, missing: Mapping[str, Referenc
     messages, listed = [], {}
     for reference in dict.fromkeys(missing.values()):
         users = ", ".join(name for name, each in missing.items() if each == reference)
-        service, near = reference.ref.service, None
+        service, suggestion = reference.ref.service, None
         if reference.provider is None and reference.version is None:
             if service not in listed:
                 listed[service] = yield from _list_names(operations, service)
-            near = suggest_name(reference.ref.name, listed[service])
+            suggestion = suggest_name(reference.ref.name, listed[service])
         version = "" if reference.version is None else f" at version {reference.version}"
-        messages.append(f"{users} refers to {reference.ref}{version}" + (f" (did you mean {near}?)" if near else ""))
-    what = "secret not found" if len(messages) == 1 else f"{len(messages)} secrets not found"
+        messages.append(
+            f"{users} refers to {reference.ref}{version}" + (f" (did you mean {suggestion}?)" if suggestion else "")
+        )
+    summary = "secret not found" if len(messages) == 1 else f"{len(messages)} secrets not found"
     return NotFoundError(
-        f"{what}: {'; '.join(messages)}",
+        f"{summary}: {'; '.join(messages)}",
         hint=format_list_hint(operations.name, next(iter(missing.values())).ref),
         store=operations.name,
     )

@@ -50,12 +50,12 @@ class CachedSource:
         uncached = [each for each in wanted if each.variable not in values]
         if not uncached:
             return SourceAnswer(values)
-        answer = yield from self._source.read(uncached, deadline)
-        for variable, fresh in answer.values.items() if self._writes else ():
+        result = yield from self._source.read(uncached, deadline)
+        for variable, fresh in result.values.items() if self._writes else ():
             with fresh.bytes as view:
                 entry = Secret(b"%d\n" % int(time.time()) + view)
             yield from operations.set(Ref(self._service, names[variable]), entry)
-        return answer._replace(values=values | answer.values)
+        return result._replace(values=values | result.values)
 
     def _read_if_fresh(self, entry: Secret) -> bytes | None:
         """The value of an entry; ``None`` if it is too old."""

@@ -38,11 +38,11 @@ class CommandSource:
                 for word in self._argv
             ]
             try:
-                printed = yield from self._programs.read_output(argv, deadline)
+                output = yield from self._programs.read_output(argv, deadline)
             except FactoryWagerError as error:
                 failures[declaration.variable] = error
                 continue
-            if printed:
-                values[declaration.variable] = Secret(printed)
+            if output:
+                values[declaration.variable] = Secret(output)
         reasons = dict.fromkeys((each.variable for each in wanted), "printed nothing")
         return SourceAnswer(values, failures, reasons)

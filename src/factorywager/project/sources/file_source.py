@@ -107,5 +107,5 @@ class FileSource:
 def _is_encrypted(text: str) -> bool:
     from ...detection.indirect_values import describe_indirect_value
 
-    what = describe_indirect_value(text.strip())
-    return what is not None and what.startswith("encrypted")
+    description = describe_indirect_value(text.strip())
+    return description is not None and description.startswith("encrypted")

@@ -35,7 +35,7 @@ def read_forwarded(
 
 def _is_overridden(manifest: Manifest, declaration: Declaration, environment: Mapping[str, str]) -> bool:
     """Return whether the variable's first source is this machine's environment, and that has a value."""
-    sources = [manifest.sources[link.source] for link in declaration.chain[:1]]
+    sources = [manifest.sources[item.source] for item in declaration.chain[:1]]
     return any(
         each["kind"] == "env" and environment.get(each.get("prefix", "") + declaration.variable) for each in sources
     )
@@ -45,7 +45,7 @@ def _limit_to_local(manifest: Manifest, declaration: Declaration) -> Declaration
     """Drop the sources that had no value on the forwarding machine, except those that differ between machines."""
     chain = [
         entry
-        for entry, link in zip(declaration.table["chain"], declaration.chain, strict=True)
-        if manifest.sources[link.source]["kind"] in ("env", "file", "prompt", "lease")
+        for entry, item in zip(declaration.table["chain"], declaration.chain, strict=True)
+        if manifest.sources[item.source]["kind"] in ("env", "file", "prompt", "lease")
     ]
     return Declaration(declaration.variable, {**declaration.table, "chain": chain})

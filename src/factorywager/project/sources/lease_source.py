@@ -65,5 +65,5 @@ class LeaseSource:
 
 def _choose_part(declaration: Declaration, values: Collection[str]) -> str:
     """The part that a declaration means without naming it: the only one, or that with the variable's own name."""
-    own = declaration.variable.lower()
-    return next(iter(values)) if len(values) == 1 else own if own in values else declaration.entry
+    lowercase = declaration.variable.lower()
+    return next(iter(values)) if len(values) == 1 else lowercase if lowercase in values else declaration.entry

@@ -51,8 +51,8 @@ def open_openbao_source(
 
     def login(terms: Terms) -> Flow[Mapping[str, str]]:
         found = {}
-        for key, where in auth.items():
-            value, place = yield from credential(where, terms.deadline)
+        for key, location in auth.items():
+            value, place = yield from credential(location, terms.deadline)
             if value is None:
                 raise NotFoundError(
                     f"source {name} needs its {key}, which was not found in {place}",

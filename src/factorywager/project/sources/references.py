@@ -19,7 +19,7 @@ _MAX_BYTES: Final = 1 << 16  # bytes; a longer value is not a text that a person
 
 
 def expand_references(
-    operations: Operations, walks: Iterable[ChainLookup], may_reach: Callable[[Ref], bool]
+    operations: Operations, lookups: Iterable[ChainLookup], may_reach: Callable[[Ref], bool]
 ) -> Flow[None]:
     """Replace the references in the values that were found.
 
@@ -30,83 +30,83 @@ def expand_references(
     """
     texts: dict[ChainLookup, str] = {}
     wanted: dict[ChainLookup, list[Reference]] = {}
-    for walk in walks:
-        text = _read_text(walk)
+    for lookup in lookups:
+        text = _read_text(lookup)
         if text is not None:
             try:
                 found = find_references(text)
             except CorruptError as failure:
-                _fail(walk, failure)
+                _fail(lookup, failure)
                 continue
             if found:
-                texts[walk], wanted[walk] = text, found
+                texts[lookup], wanted[lookup] = text, found
     if not wanted:
         return
-    read = yield from read_references(operations, [each for every in wanted.values() for each in every], may_reach)
+    results = yield from read_references(operations, [each for group in wanted.values() for each in group], may_reach)
     try:
-        for walk, text in texts.items():
-            error = yield from _find_error(operations, walk, wanted[walk], read)
+        for lookup, text in texts.items():
+            error = yield from _find_error(operations, lookup, wanted[lookup], results)
             if error is not None:
-                _fail(walk, error)
+                _fail(lookup, error)
             else:
-                _replace(walk, text, wanted[walk], read)
+                _replace(lookup, text, wanted[lookup], results)
     finally:
-        for value in read.values.values():
+        for value in results.values.values():
             value.wipe()
 
 
-def list_referred(walks: Iterable[ChainLookup]) -> list[Ref]:
+def list_referred(lookups: Iterable[ChainLookup]) -> list[Ref]:
     """Return the entries that the values refer to."""
-    return [each.ref for walk in walks for each in find_references(_read_text(walk) or "")]
+    return [each.ref for lookup in lookups for each in find_references(_read_text(lookup) or "")]
 
 
-def _read_text(walk: ChainLookup) -> str | None:
+def _read_text(lookup: ChainLookup) -> str | None:
     """The text of a value that may hold references; no part of any other value leaves locked memory."""
-    if walk.value is None or walk.source is None:
+    if lookup.value is None or lookup.source is None:
         return None
-    with walk.value.bytes as view:
+    with lookup.value.bytes as view:
         if len(view) > _MAX_BYTES:
             return None
-        if not walk.source.is_text and view[: len(_SCHEME)] != _SCHEME:
+        if not lookup.source.is_text and view[: len(_SCHEME)] != _SCHEME:
             return None
-        if walk.source.is_text and _SCHEME not in bytes(view):
+        if lookup.source.is_text and _SCHEME not in bytes(view):
             return None
     try:
-        return walk.value.reveal()
+        return lookup.value.reveal()
     except CorruptError:
         return None
 
 
 def _find_error(
-    operations: Operations, walk: ChainLookup, wanted: list[Reference], read: ReferenceResults
+    operations: Operations, lookup: ChainLookup, wanted: list[Reference], results: ReferenceResults
 ) -> Flow[FactoryWagerError | None]:
     for reference in wanted:
-        if reference in read.failures:
-            return read.failures[reference]
-    missing = [each for each in wanted if each not in read.values]
+        if reference in results.failures:
+            return results.failures[reference]
+    missing = [each for each in wanted if each not in results.values]
     if missing:
-        error: NotFoundError = yield from build_not_found_error(operations, {walk.declaration.variable: missing[0]})
+        error: NotFoundError = yield from build_not_found_error(operations, {lookup.declaration.variable: missing[0]})
         return error
     return None
 
 
-def _replace(walk: ChainLookup, text: str, wanted: list[Reference], read: ReferenceResults) -> None:
-    assert walk.value is not None
+def _replace(lookup: ChainLookup, text: str, wanted: list[Reference], results: ReferenceResults) -> None:
+    assert lookup.value is not None
     if text.startswith(SCHEME) and len(wanted) == 1 and "|" not in text and str(wanted[0]) == text:
-        value = read.values[wanted[0]]
+        value = results.values[wanted[0]]
         with value.bytes as view:
             new = Secret(view)  # of any bytes
     else:
         try:
-            new = Secret(replace_references(text, {each: read.values[each].reveal() for each in wanted}))
+            new = Secret(replace_references(text, {each: results.values[each].reveal() for each in wanted}))
         except CorruptError as error:
-            _fail(walk, error)
+            _fail(lookup, error)
             return
-    walk.value.wipe()
-    walk.value = new
+    lookup.value.wipe()
+    lookup.value = new
 
 
-def _fail(walk: ChainLookup, error: FactoryWagerError) -> None:
-    if walk.value is not None:
-        walk.value.wipe()
-    walk.value, walk.failure = None, error
+def _fail(lookup: ChainLookup, error: FactoryWagerError) -> None:
+    if lookup.value is not None:
+        lookup.value.wipe()
+    lookup.value, lookup.failure = None, error

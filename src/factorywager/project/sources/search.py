@@ -42,11 +42,11 @@ class ChainLookup:
 
     def apply_answer(self, source: Source, answer: SourceAnswer) -> None:
         """Take the answer of the next source in the chain."""
-        link, name = self.links.pop(0), self.declaration.variable
+        item, name = self.links.pop(0), self.declaration.variable
         place = source.place(self.declaration)
         failure = answer.failures.get(name)
         if failure is not None:
-            if failure.is_protected or not link.goes_on:  # a protected secret has a value, so no other may replace it
+            if failure.is_protected or not item.goes_on:  # a protected secret has a value, so no other may replace it
                 self.failure, self.place, self.source = failure, place, source
                 return
             self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")
@@ -81,56 +81,58 @@ class ChainSearch:
 
     def run(self, declarations: Sequence[Declaration]) -> Flow[dict[str, ChainLookup]]:
         """Search for the values of these declarations; returns how each search ended."""
-        walks = {each.variable: ChainLookup(each) for each in declarations}
+        lookups = {each.variable: ChainLookup(each) for each in declarations}
         try:
-            every = list(walks.values())
-            while pending := self._advance(every):
-                yield from self._ask(pending, every)
+            all_lookups = list(lookups.values())
+            while pending := self._advance(all_lookups):
+                yield from self._ask(pending, all_lookups)
         except BaseException:
-            for walk in walks.values():
-                if walk.value is not None:
-                    walk.value.wipe()
+            for lookup in lookups.values():
+                if lookup.value is not None:
+                    lookup.value.wipe()
             raise
         finally:
             for answers in self._answers.values():
                 for answer in answers.values():
                     for value in answer.values.values():
                         value.wipe()  # values that a stronger source had, too
-        return walks
+        return lookups
 
-    def _advance(self, walks: Sequence[ChainLookup]) -> dict[str, list[Declaration]]:
+    def _advance(self, lookups: Sequence[ChainLookup]) -> dict[str, list[Declaration]]:
         """Continue every lookup as far as the answers allow; returns the sources that have to answer next."""
         pending: dict[str, list[Declaration]] = {}
-        for walk in walks:
-            while not walk.is_finished:
-                name = walk.links[0].source
-                answer = self._answers.get(name, {}).get(walk.declaration.variable)
+        for lookup in lookups:
+            while not lookup.is_finished:
+                name = lookup.links[0].source
+                answer = self._answers.get(name, {}).get(lookup.declaration.variable)
                 if answer is None:
-                    pending.setdefault(name, []).append(walk.declaration)
+                    pending.setdefault(name, []).append(lookup.declaration)
                     break
-                walk.apply_answer(self._sources[name], answer)
+                lookup.apply_answer(self._sources[name], answer)
         # prompts and programs come last: for values that no other source has
         cheap = {name: wanted for name, wanted in pending.items() if not self._sources[name].one_by_one}
         return cheap or dict(list(pending.items())[:1])
 
-    def _ask(self, pending: Mapping[str, Sequence[Declaration]], walks: Sequence[ChainLookup]) -> Flow[None]:
+    def _ask(self, pending: Mapping[str, Sequence[Declaration]], lookups: Sequence[ChainLookup]) -> Flow[None]:
         query = [_SourceQuery(self._sources[name], wanted) for name, wanted in pending.items()]
         query = [
-            each if each.source.one_by_one else _SourceQuery(each.source, _list_pending_for(each.source, walks))
+            each if each.source.one_by_one else _SourceQuery(each.source, _list_pending_for(each.source, lookups))
             for each in query
         ]
-        waiting = [each for each in query if each.source.waits]
+        slow = [each for each in query if each.source.waits]
         for each in query:
-            if not each.source.waits or len(waiting) == 1:
+            if not each.source.waits or len(slow) == 1:
                 self._record_answer(each, (yield from self._read(each)))
-        if len(waiting) > 1:
+        if len(slow) > 1:
             from ...flow.gather import Gather
 
-            flows = [self._read(each) for each in waiting]
-            for each, ended in zip(
-                waiting, (yield Gather(flows, self._deadline, "no response from the source")), strict=True
+            flows = [self._read(each) for each in slow]
+            for each, outcome in zip(
+                slow, (yield Gather(flows, self._deadline, "no response from the source")), strict=True
             ):
-                self._record_answer(each, _fail_all(each, ended.failure) if ended.result is None else ended.result)
+                self._record_answer(
+                    each, _fail_all(each, outcome.failure) if outcome.result is None else outcome.result
+                )
 
     def _read(self, query: _SourceQuery) -> Flow[SourceAnswer]:
         """A source's answer; if it fails, every value that it was asked for has failed."""
@@ -146,12 +148,12 @@ class ChainSearch:
         known.update(dict.fromkeys((each.variable for each in query.wanted), answer))
 
 
-def _list_pending_for(source: Source, walks: Sequence[ChainLookup]) -> list[Declaration]:
+def _list_pending_for(source: Source, lookups: Sequence[ChainLookup]) -> list[Declaration]:
     """Everything that the source may still have to answer, so that it is asked once."""
     return [
-        walk.declaration
-        for walk in walks
-        if not walk.is_finished and any(link.source == source.name for link in walk.links)
+        lookup.declaration
+        for lookup in lookups
+        if not lookup.is_finished and any(item.source == source.name for item in lookup.links)
     ]
 
 

@@ -108,10 +108,10 @@ class ProjectSources:
                 from .openbao_source import open_openbao_source
 
                 credential, profile = partial(self._read_credential, name), self._manifest.profiles[-1]
-                store, below = open_openbao_source(
+                store, path_service = open_openbao_source(
                     name, source_keys, profile, self._environment, credential, self._allowed
                 )
-                operations, service = self._operations.on(store), service or below
+                operations, service = self._operations.on(store), service or path_service
             else:
                 operations = self._open_provider(name, source_keys["kind"])
             self._stores[name] = StoreSource(
@@ -119,7 +119,7 @@ class ProjectSources:
             )
         return self._stores[name]
 
-    def unlock_values(self, walks: Collection[ChainLookup], deadline: Deadline) -> Flow[None]:
+    def unlock_values(self, lookups: Collection[ChainLookup], deadline: Deadline) -> Flow[None]:
         """Read the protected secrets at which searches have ended, with one prompt for all of them."""
         from .references import list_referred
 
@@ -128,31 +128,31 @@ class ProjectSources:
             return
         locked: dict[StoreSource, list[ChainLookup]] = {}
         refs: list[Ref] = []
-        for walk in walks:
-            error, source = walk.failure, self._stores.get(walk.source.name) if walk.source else None
+        for lookup in lookups:
+            error, source = lookup.failure, self._stores.get(lookup.source.name) if lookup.source else None
             if source and error is not None and error.is_protected:
-                locked.setdefault(source, []).append(walk)
+                locked.setdefault(source, []).append(lookup)
                 refs += [Ref(error.service, error.name)] if error.service and error.name else []
-        unlocker.announce(lambda: [*refs, *list_referred(walks)])
-        for source, own in locked.items():
-            answer = yield from source.read([walk.declaration for walk in own], deadline, unlock=True)
-            for walk in own:
-                name = walk.declaration.variable
-                walk.value = answer.values.get(name)
-                walk.failure = None if walk.value is not None else answer.failures.get(name, walk.failure)
+        unlocker.announce(lambda: [*refs, *list_referred(lookups)])
+        for source, source_lookups in locked.items():
+            answer = yield from source.read([lookup.declaration for lookup in source_lookups], deadline, unlock=True)
+            for lookup in source_lookups:
+                name = lookup.declaration.variable
+                lookup.value = answer.values.get(name)
+                lookup.failure = None if lookup.value is not None else answer.failures.get(name, lookup.failure)
 
-    def compare_with_team(self, walks: Mapping[str, ChainLookup], deadline: Deadline) -> Flow[list[str]]:
+    def compare_with_team(self, lookups: Mapping[str, ChainLookup], deadline: Deadline) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
         An outdated copy is replaced by the team's value.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
-        own = [
+        declarations = [
             each.declaration
-            for each in walks.values()
+            for each in lookups.values()
             if each.source and kinds[each.source.name] == "store" and (not each.failure or each.failure.is_protected)
         ]
-        if not own or self._operations.name == "team":
+        if not declarations or self._operations.name == "team":
             return []
         from ..team_copies import TeamCopies
 
@@ -161,18 +161,18 @@ class ProjectSources:
             team = self.open_store(next(name for name, kind in kinds.items() if kind == "team"))
             shared = team.operations.until(deadline)
             copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, store)
-            found = yield from copies.find_differences(own)
+            found = yield from copies.find_differences(declarations)
         except FactoryWagerError:  # a user who is no member works with values of their own
             return []
         for each in found:
             warn(each.detail, BestPracticeWarning)
-            walk = walks[each.pair.name]
+            lookup = lookups[each.pair.name]
             if each.is_outdated:
-                if walk.value is not None:
-                    walk.value.wipe()
-                walk.tried.append(SourceAttempt(walk.place or "", "has an outdated copy of the team's value"))
-                walk.value = yield from shared.require(each.pair.team)
-                walk.source, walk.place, walk.failure = team, team.place(walk.declaration), None
+                if lookup.value is not None:
+                    lookup.value.wipe()
+                lookup.tried.append(SourceAttempt(lookup.place or "", "has an outdated copy of the team's value"))
+                lookup.value = yield from shared.require(each.pair.team)
+                lookup.source, lookup.place, lookup.failure = team, team.place(lookup.declaration), None
         return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:
@@ -212,12 +212,12 @@ class ProjectSources:
 
     def destination(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes: the first of its chain that may be written."""
-        keeper = self._manifest.find_writable_source(declaration)
-        return None if keeper is None else self.open_store(keeper)
+        source_name = self._manifest.find_writable_source(declaration)
+        return None if source_name is None else self.open_store(source_name)
 
     def find_per_run_status(self, declaration: Declaration) -> ValueStatus | None:
         """The status of a value that is new at each run: one that is asked for, or a lease; ``None`` for any other."""
-        kinds = {self._manifest.sources[link.source]["kind"] for link in declaration.chain}
+        kinds = {self._manifest.sources[item.source]["kind"] for item in declaration.chain}
         if "prompt" in kinds and self._manifest.may_prompt:
             return ValueStatus.WOULD_ASK
         return ValueStatus.WOULD_LEASE if "lease" in kinds and self._leases is None else None
@@ -255,8 +255,8 @@ class ProjectSources:
             raise ArgumentValueError(f"[sources.{name}] is missing the key 'path'")
         if os.path.realpath(path) == self.served:
             return AbsentSource(name, path)
-        opener = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
-        identity = partial(self._read_credential, name, opener)
+        identity_location = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
+        identity = partial(self._read_credential, name, identity_location)
         return FileSource(name, path, find_worktree_root(root) or root, self._environment, self._allowed, identity)
 
     def _open_lease(self, name: str, source_keys: Mapping[str, Any]) -> Source:
@@ -265,12 +265,14 @@ class ProjectSources:
         from .lease_source import LeaseSource
 
         def auth(key: str, deadline: Deadline) -> Flow[Secret | None]:
-            at = source_keys.get("auth", {}).get(key)
-            if at is None:
+            location = source_keys.get("auth", {}).get(key)
+            if location is None:
                 return None
-            found, place = yield from self._read_credential(name, at, deadline)
+            found, place = yield from self._read_credential(name, location, deadline)
             if found is None:
-                raise NotFoundError(f"source {name} needs {at.rpartition(':')[2]}, which was not found in {place}")
+                raise NotFoundError(
+                    f"source {name} needs {location.rpartition(':')[2]}, which was not found in {place}"
+                )
             return found
 
         directory = self._manifest.directory("sources", name) or self._project.root
@@ -290,8 +292,8 @@ class ProjectSources:
         if is_reference(location):
             source, declaration = self.open_source("store", ask=False), Declaration(name, {"from": location})
         else:
-            at, _, entry = location.partition(":")
-            source, declaration = self.open_source(at, ask=False), Declaration(entry, {"name": entry})
+            source_name, _, entry = location.partition(":")
+            source, declaration = self.open_source(source_name, ask=False), Declaration(entry, {"name": entry})
         read = partial(source.read, unlock=True) if isinstance(source, StoreSource) else source.read
         answer = yield from read([declaration], deadline)
         for error in answer.failures.values():

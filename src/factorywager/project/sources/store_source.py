@@ -100,8 +100,8 @@ class StoreSource:
                     _warn_of_duplicate_spelling(ref, variable)
             elif value is None:
                 continue
-            own = refs[at - at % len(self._manifest.profiles)]
-            return found if own == ref else (yield from self._name_new(own.service, declaration))
+            selected = refs[at - at % len(self._manifest.profiles)]
+            return found if selected == ref else (yield from self._name_new(selected.service, declaration))
         return (yield from self.choose_new_ref(declaration))
 
     def _name_new(self, service: str, declaration: Declaration) -> Flow[Ref]:
@@ -130,7 +130,7 @@ class StoreSource:
         operations = (self.operations if unlock else self.operations.locked()).until(deadline)
         answer = SourceAnswer({}, {}, {})
         failures: dict[str, FactoryWagerError] = {}
-        left: dict[str, Declaration] = {}
+        remaining: dict[str, Declaration] = {}
         try:
             for declaration in wanted:
                 if declaration.foreign_entry is not None:
@@ -143,15 +143,15 @@ class StoreSource:
                             raise
                         failures[declaration.variable] = error
                 elif Ref.possible("service", self._entry(declaration)):
-                    left[declaration.variable] = declaration
+                    remaining[declaration.variable] = declaration
                 else:
                     failures[declaration.variable] = ArgumentValueError("invalid secret name")
             for service in [self._service] if self._service else self._manifest.services:
-                here = [each for each in left.values() if service in self._services(each)]
-                if here:
-                    yield from self._read_service(operations, service, here, answer, failures)
+                in_service = [each for each in remaining.values() if service in self._services(each)]
+                if in_service:
+                    yield from self._read_service(operations, service, in_service, answer, failures)
                     done = answer.values | failures
-                    left = {name: each for name, each in left.items() if name not in done}
+                    remaining = {name: each for name, each in remaining.items() if name not in done}
         except BaseException:
             for value in answer.values.values():
                 value.wipe()
@@ -169,13 +169,13 @@ class StoreSource:
         """Read the values that stronger services do not have."""
         check_reachable(operations, service)
         names = {each.variable: self._entry(each) for each in wanted}
-        at_once = operations.name in _BULK_READ_STORES
-        others = self._find_variables(wanted) if at_once else {}
+        is_bulk = operations.name in _BULK_READ_STORES
+        others = self._find_variables(wanted) if is_bulk else {}
         found = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
         try:
             answered = found.keys() | found.unreadable.keys()
             missing = self._find_variables([each for each in wanted if names[each.variable] not in answered])
-            if missing and not at_once:
+            if missing and not is_bulk:
                 with suppress(AccessDeniedError):  # a policy may allow only the usual names
                     more = yield from operations.get_readable(service, list(dict.fromkeys(missing.values())))
                     found.update(more)

@@ -61,31 +61,31 @@ def run(session: Session, options: Options) -> Result[None]:
     session.allow_protected()
     ending = {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
     ending -= {number for number in ending if signal.getsignal(number) is signal.SIG_IGN}  # nohup
-    awaited = ending or {signal.SIGTERM}
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, awaited)
+    stop_signals = ending or {signal.SIGTERM}
+    previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, stop_signals)
     try:
-        (_serve_link if options.link else _serve_pipe)(session, options, awaited)
+        (_serve_link if options.link else _serve_pipe)(session, options, stop_signals)
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
     return Result()
 
 
 @contextmanager
-def _allow_prompts(session: Session, awaited: Collection[int]) -> Iterator[None]:
+def _allow_prompts(session: Session, stop_signals: Collection[int]) -> Iterator[None]:
     """Only the first read may prompt, and Ctrl-C must be able to interrupt it."""
     if sys.platform == "win32":
         raise NotImplementedError
     import signal
 
-    before = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT}.intersection(awaited))
+    previous_mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT}.intersection(stop_signals))
     try:
         yield
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
     session.disable_prompts()
 
 
-def _serve_link(session: Session, options: Options, awaited: Collection[int]) -> None:
+def _serve_link(session: Session, options: Options, stop_signals: Collection[int]) -> None:
     """Renew the file when values change."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -96,40 +96,40 @@ def _serve_link(session: Session, options: Options, awaited: Collection[int]) ->
 
     paths: list[str] = []
 
-    def again() -> _Snapshot:
-        served = _take_snapshot(session, options)
-        paths[:] = served.paths
-        return served
+    def refresh() -> _Snapshot:
+        snapshot = _take_snapshot(session, options)
+        paths[:] = snapshot.paths
+        return snapshot
 
     link = FileLink(options.path)
     watch: RunWatch[_Snapshot] = RunWatch(
         session.operations,
         signal.SIGCHLD,
         restarts=False,
-        again=again,
+        reload=refresh,
         paths=lambda: paths,
         report=session.output.warning,
     )
     try:
         watch.start()
-        with _allow_prompts(session, awaited):
-            served = again()
-        link.show(served.text.encode())
-        _announce(session, options, served)
-        watch.begin(served)
+        with _allow_prompts(session, stop_signals):
+            snapshot = refresh()
+        link.show(snapshot.text.encode())
+        _announce(session, options, snapshot)
+        watch.begin(snapshot)
         # only now: what a thread starts would inherit it, and Node would not see its children end
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
         waiting = True
         while waiting:
             if watch.is_due():
                 link.show(watch.take().text.encode())
-            waiting = signal.sigwait({*awaited, signal.SIGCHLD}) == signal.SIGCHLD
+            waiting = signal.sigwait({*stop_signals, signal.SIGCHLD}) == signal.SIGCHLD
     finally:
         watch.close()
         link.close()
 
 
-def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) -> None:
+def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int]) -> None:
     """Answer each reader with the values of that moment."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -142,19 +142,19 @@ def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) ->
 
     def serve() -> None:
         try:
-            _accept_readers(session, options, pipe, served.remarks)
+            _accept_readers(session, options, pipe, snapshot.remarks)
         finally:
             if not ended.is_set():  # the process that waits for readers was killed, or has failed
                 lost.set()
-                signal.pthread_kill(main, min(awaited))
+                signal.pthread_kill(main, min(stop_signals))
 
     pipe = NamedPipe(options.path)
     try:
-        with _allow_prompts(session, awaited):
-            served = _take_snapshot(session, options)  # a mistake is reported here, not to the first reader
-        _announce(session, options, served)
+        with _allow_prompts(session, stop_signals):
+            snapshot = _take_snapshot(session, options)  # a mistake is reported here, not to the first reader
+        _announce(session, options, snapshot)
         Thread(target=serve, daemon=True).start()
-        signal.sigwait(awaited)
+        signal.sigwait(stop_signals)
         if lost.is_set():  # the next reader would wait for ever
             raise PlatformError(f"cannot serve {options.path} any longer", hint="run this command again")
     finally:
@@ -162,10 +162,10 @@ def _serve_pipe(session: Session, options: Options, awaited: Collection[int]) ->
         pipe.close()
 
 
-def _announce(session: Session, options: Options, served: _Snapshot) -> None:
+def _announce(session: Session, options: Options, snapshot: _Snapshot) -> None:
     message = f"serving {options.path}; press Ctrl-C to stop"
-    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *served.remarks]))
-    if not served.text:
+    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.remarks]))
+    if not snapshot.text:
         from .export import explain_empty_export
 
         session.output.note(f"the file is empty: {explain_empty_export(current.project(session).manifest)}")
@@ -235,16 +235,16 @@ def _take_snapshot(session: Session, options: Options) -> _Snapshot:
 
     project = current.load_project(session, session.settings.profiles)
     resolver = current.create_resolver(session, project)
-    resolver.exclude_served_file(served := os.path.abspath(options.path))
+    resolver.exclude_served_file(served_path := os.path.abspath(options.path))
     try:
         selection, skipped = VariableSelection(resolver, options.scope, options.only, options.besides), list[str]()
         found = session.run(resolver.resolve_all(selection.declared, files_first=True))
         resolver.require(found)
         found |= session.run(selection.read_settings(skipped.append))
         values = reveal_and_wipe({name: each for name, each in found.items() if each.declaration.file is None})
-        fitting, remarks = EXPORTS[options.format].select_supported(values | collect_blanks(resolver, found))
+        supported, remarks = EXPORTS[options.format].select_supported(values | collect_blanks(resolver, found))
         paths = [*project.present, *project.absent, *project.source_files]
-        paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served]
-        return _Snapshot(EXPORTS[options.format].write(fitting), [*skipped, *remarks], paths)
+        paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served_path]
+        return _Snapshot(EXPORTS[options.format].write(supported), [*skipped, *remarks], paths)
     finally:
         resolver.close()

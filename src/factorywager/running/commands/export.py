@@ -123,12 +123,12 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
         ]
         settings = {name: text for name, text in delivery.read_settings(values).items() if name in selection.settings}
         secret += [name for name, text in settings.items() if find_suspicion(name, text)]
-        given = {**delivery.variables, **settings}
-        if withheld := [name for name in (*values, *selection.settings) if name not in given]:
+        delivered = {**delivery.variables, **settings}
+        if withheld := [name for name in (*values, *selection.settings) if name not in delivered]:
             notes.append(
                 f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export one"
             )
-        values = given
+        values = delivered
     if not (notes or values):
         notes.append(explain_empty_export(manifest))
     if options.format == _GITHUB:
@@ -136,16 +136,16 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
             session.output.warning(describe_reserved(rejected, "the GitHub Actions runner"))
             values = {name: value for name, value in values.items() if name not in rejected}
         return {}, _to_github(options, values, [name for name in secret if name in values]), notes
-    form = EXPORTS[options.format]
-    supported, warnings = form.select_supported(values)
+    export_format = EXPORTS[options.format]
+    supported, warnings = export_format.select_supported(values)
     for remark in warnings:
         session.output.warning(remark)
     if delivery is not None and options.output is None:  # it goes to this very shell
         from ...project.inheritance import record_values
 
         resolver = current.resolver(session)
-        supported |= record_values(supported, resolver, selection.settings, delivery.modes, when=_FIXED_TIME)
-    return values, form.write(supported), notes
+        supported |= record_values(supported, resolver, selection.settings, delivery.modes, timestamp=_FIXED_TIME)
+    return values, export_format.write(supported), notes
 
 
 def _may_print_secrets(options: Options) -> bool:
@@ -214,12 +214,12 @@ def _unset(session: Session, options: Options, selection: VariableSelection) -> 
         from ...project.dotenv.lines import is_reference_variable
 
         names += filter(is_reference_variable, os.environ)
-    own = select_reserved(options.format, names)
-    names = [name for name in names if name not in own]
+    reserved = select_reserved(options.format, names)
+    names = [name for name in names if name not in reserved]
     return (
         dict.fromkeys(names, ""),
         unset(names),
-        [] if names or own else [explain_empty_export(current.project(session).manifest)],
+        [] if names or reserved else [explain_empty_export(current.project(session).manifest)],
     )
 
 

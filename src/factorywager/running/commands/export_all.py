@@ -74,9 +74,9 @@ def export_all(session: Session, options: Options) -> Result[Any]:
 def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[ExportedEntry], list[tuple[Ref, str]]]:
     """The entries that a password manager can have, and the others with the reason."""
     exportable, skipped = [], []
-    for ref, value, expires, unread in _read_entries(session):
+    for ref, value, expires, reason in _read_entries(session):
         if value is None:
-            skipped.append((ref, unread))
+            skipped.append((ref, reason))
             continue
         try:
             entry = ExportedEntry(*ref, value.reveal(), expires)
@@ -95,22 +95,22 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
 def _export_to_pass(session: Session) -> Result[Any]:
     from ..pass_export import PassExporter
 
-    folders = PassExporter()
-    done, skipped, altered = 0, [], []
-    for ref, value, _, unread in _read_entries(session):
-        why: str | None = unread
+    exporter = PassExporter()
+    count, skipped, altered = 0, [], []
+    for ref, value, _, reason in _read_entries(session):
+        why: str | None = reason
         how = None
         if value is not None:
             written, how = _convert_seed(ref, value)
-            why = session.run(folders.add(ref, written, session.operations.terms()))
+            why = session.run(exporter.add(ref, written, session.operations.terms()))
             written.wipe()
             value.wipe()
         if why:
             skipped.append((ref, why))
         else:
-            done += 1
+            count += 1
             altered += [(ref, how)] if how else []
-    return _build_result(session, None, done, skipped, altered)
+    return _build_result(session, None, count, skipped, altered)
 
 
 def _convert_seed(ref: Ref, value: Secret) -> tuple[Secret, str | None]:
@@ -139,9 +139,9 @@ def _read_entries(session: Session) -> Iterator[_ExportCandidate]:
         )
     session.allow_protected(Ref(info.service, info.name) for info in infos)
     for service in sorted({info.service for info in infos}):
-        own = {info.name: info for info in infos if info.service == service}
-        found = session.run(session.operations.get_readable(service, list(own)))
-        for name, info in own.items():
+        service_infos = {info.name: info for info in infos if info.service == service}
+        found = session.run(session.operations.get_readable(service, list(service_infos)))
+        for name, info in service_infos.items():
             if name in found.unreadable:
                 yield _ExportCandidate(Ref(service, name), None, None, found.unreadable[name].message)
             elif name in found:

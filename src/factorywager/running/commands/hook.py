@@ -108,24 +108,24 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
     loaded = state.list_still_set(os.environ, key)
-    former = {name: value for name, value in state.former(key).items() if name in loaded}
-    text = hook.unload(loaded) + hook.restore(former)
+    previous = {name: value for name, value in state.former(key).items() if name in loaded}
+    text = hook.unload(loaded) + hook.restore(previous)
     if state.sealed is not None:
-        text += hook.withdraw(name for name in loaded if name not in former)
+        text += hook.withdraw(name for name in loaded if name not in previous)
     fresh = HookState()
     if project is not None:
-        own = {name: value for name, value in os.environ.items() if name not in loaded} | former
+        own_variables = {name: value for name, value in os.environ.items() if name not in loaded} | previous
         protected: list[str] = []
-        values = _resolve_shell_values(session, shell, level, own, notes, protected)
+        values = _resolve_shell_values(session, shell, level, own_variables, notes, protected)
         if protected and (project.root != state.root or not state.hashes.keys().isdisjoint(protected)):
             notes.append(f"factorywager: skipped {', '.join(dict.fromkeys(protected))} (protected); use `fw run`")
-        former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
-        former = {name: former[name] for name in values if name in former}
-        for name in list_oversized(former):
+        previous |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
+        previous = {name: previous[name] for name in values if name in previous}
+        for name in list_oversized(previous):
             notes.append(f"{name} was not loaded: its current value is too long to save and restore later")
-            del values[name], former[name]
+            del values[name], previous[name]
         hashes = {name: hash_value(value, key) for name, value in values.items()}
-        fresh = HookState(project.root, digest, hashes, encrypt_former_values(former, key))
+        fresh = HookState(project.root, digest, hashes, encrypt_former_values(previous, key))
         text += hook.load(_add_record(session, values) if shell == "direnv" else values)
     if fresh != state:
         text += hook.state(fresh.serialize() if fresh.root else None)
@@ -238,17 +238,17 @@ def _resolve_shell_values(
         if any(manifest.declarations[name].secret for name in names):
             notes.append("factorywager: the hook does not load secrets under `fw run --broker`")
         return {}
-    own = select_reserved(shell, names)
-    if own:
-        notes.append(describe_reserved(own, "the shell"))
-        names = [name for name in names if name not in own]
+    reserved = select_reserved(shell, names)
+    if reserved:
+        notes.append(describe_reserved(reserved, "the shell"))
+        names = [name for name in names if name not in reserved]
     values, resolver = {}, current.resolver(session)
     try:
         found = session.run(resolver.resolve_all(names, files_first=True))
         protected += [name for name, each in found.items() if each.is_protected]
         found = {name: each for name, each in found.items() if not each.is_protected}
-        given = select_deliverable(manifest, found, level, only=names)
-        texts = reveal_and_wipe({name: each for name, each in given.items() if each.declaration.file is None})
+        deliverable = select_deliverable(manifest, found, level, only=names)
+        texts = reveal_and_wipe({name: each for name, each in deliverable.items() if each.declaration.file is None})
         if manifest.dotenvs or manifest.members:
             from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
             from ..run_notes import mention_once

@@ -36,16 +36,16 @@ class ExportFormat(NamedTuple):
 
     def select_supported(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
         """The variables that a reader can have, and remarks about the others and about values in doubt."""
-        own = select_reserved(self.name, values)
-        fit = {name: value for name, value in values.items() if name not in own}
-        remarks = [describe_reserved(own, "the shell")] if own else []
-        if self.name == "sh" and (of_zsh := [name for name in fit if name in ZSH_RESERVED]):
-            remarks.append(f"in zsh only: {describe_reserved(of_zsh, 'zsh')}")
-        doubts: dict[str, list[str]] = {}
-        for name, value in fit.items():
-            if (doubt := self.doubt(value)) is not None:
-                doubts.setdefault(doubt, []).append(name)
-        return fit, [*remarks, *(f"{', '.join(names)}: {doubt}" for doubt, names in doubts.items())]
+        reserved = select_reserved(self.name, values)
+        supported = {name: value for name, value in values.items() if name not in reserved}
+        remarks = [describe_reserved(reserved, "the shell")] if reserved else []
+        if self.name == "sh" and (zsh_reserved := [name for name in supported if name in ZSH_RESERVED]):
+            remarks.append(f"in zsh only: {describe_reserved(zsh_reserved, 'zsh')}")
+        caveats: dict[str, list[str]] = {}
+        for name, value in supported.items():
+            if (caveat := self.doubt(value)) is not None:
+                caveats.setdefault(caveat, []).append(name)
+        return supported, [*remarks, *(f"{', '.join(names)}: {caveat}" for caveat, names in caveats.items())]
 
 
 def build_export_error(variable: str, what: str, form: str, hint: str | None = None) -> ArgumentValueError:

@@ -271,29 +271,29 @@ $global:_factorywager_absent = @(%(absent)s)
 
 def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
     """The hook of a shell that evaluates what the program prints."""
-    quoted = templates.quoted
+    quote = templates.quoted
 
-    def each(text: str, values: Mapping[str, str]) -> str:
-        return join_lines(text % {"name": name, "value": quoted(value)} for name, value in values.items())
+    def render(text: str, values: Mapping[str, str]) -> str:
+        return join_lines(text % {"name": name, "value": quote(value)} for name, value in values.items())
 
     def files(paths: Sequence[str]) -> str:
-        return templates.between.join(map(quoted, paths))
+        return templates.between.join(map(quote, paths))
 
     return ShellHook(
         script,
-        quoted,
-        load=lambda values: each(templates.load, values),
+        quote,
+        load=lambda values: render(templates.load, values),
         unload=lambda names: join_lines(templates.unload % {"name": name} for name in names),
-        restore=lambda values: each(templates.restore, values),
+        restore=lambda values: render(templates.restore, values),
         withdraw=lambda names: join_lines(templates.withdraw % {"name": name} for name in names if templates.withdraw),
         watch=lambda watched: (
             templates.watch
-            % {"stamp": quoted(watched.stamp), "files": files(watched.files), "absent": files(watched.absent)}
+            % {"stamp": quote(watched.stamp), "files": files(watched.files), "absent": files(watched.absent)}
         ),
         state=lambda text: (
             templates.no_state % {"name": HOOK_STATE}
             if text is None
-            else templates.state % {"name": HOOK_STATE, "value": quoted(text)}
+            else templates.state % {"name": HOOK_STATE, "value": quote(text)}
         ),
     )
 

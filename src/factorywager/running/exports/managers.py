@@ -123,9 +123,9 @@ def _write_onepassword(entries: Sequence[ExportedEntry]) -> str:
 def _write_keepass(entries: Sequence[ExportedEntry]) -> str:
     """KeePass 2's XML, which `keepassxc-cli import` makes a database of."""
     lines = ['<?xml version="1.0" encoding="UTF-8"?>', "<KeePassFile><Root><Group><Name>factorywager</Name>"]
-    for service, own in _group_by_service(entries).items():
+    for service, service_entries in _group_by_service(entries).items():
         lines.append(f"<Group><Name>{_escape_xml(service)}</Name>")
-        for entry in own:
+        for entry in service_entries:
             expiry = "" if entry.expires is None else f"<ExpiryTime>{entry.expires}</ExpiryTime><Expires>True</Expires>"
             password, seed, notes = entry.split_fields()
             fields = {"Password": password, "Notes": notes, "otp": "" if seed is None else seed.url}

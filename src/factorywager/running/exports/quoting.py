@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterable
 
 
-def join_lines(each: Iterable[str]) -> str:
+def join_lines(lines: Iterable[str]) -> str:
     """Lines, each with its end."""
-    return "".join(f"{line}\n" for line in each)
+    return "".join(f"{line}\n" for line in lines)
 
 
 def quote_sh(value: str) -> str:

@@ -76,12 +76,12 @@ def is_safe_at_prompt(name: str) -> bool:
 
 def select_reserved(reader: str, names: Iterable[str]) -> list[str]:
     """The names among these that a reader keeps for itself."""
-    own: Collection[str] = RESERVED_NAMES.get(reader, ())
-    return [name for name in names if name in own or (reader == "github" and name.upper() == "NODE_OPTIONS")]
+    reserved: Collection[str] = RESERVED_NAMES.get(reader, ())
+    return [name for name in names if name in reserved or (reader == "github" and name.upper() == "NODE_OPTIONS")]
 
 
 def describe_reserved(names: Iterable[str], who: str) -> str:
     """A remark about names that are left out."""
-    several = list(names)
-    it, this = ("them", "these names") if len(several) > 1 else ("it", "this name")
-    return f"skipped {', '.join(several)} because {who} reserves {this}; use `fw run` to set {it}"
+    skipped = list(names)
+    it, this = ("them", "these names") if len(skipped) > 1 else ("it", "this name")
+    return f"skipped {', '.join(skipped)} because {who} reserves {this}; use `fw run` to set {it}"

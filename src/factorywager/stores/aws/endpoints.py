@@ -47,11 +47,11 @@ class AwsConfig(NamedTuple):
         if self.is_enabled("ignore_configured_endpoint_urls", environment):
             return None
         section = self.services.get(str(self.profile.get("services")))
-        own = section.get(service) if isinstance(section, Mapping) else None
+        service_settings = section.get(service) if isinstance(section, Mapping) else None
         found = (
             environment.get(f"AWS_ENDPOINT_URL_{service.upper()}")
             or environment.get("AWS_ENDPOINT_URL")
-            or (own.get("endpoint_url") if isinstance(own, Mapping) else None)
+            or (service_settings.get("endpoint_url") if isinstance(service_settings, Mapping) else None)
             or self.profile.get("endpoint_url")
         )
         return found if isinstance(found, str) else None
@@ -75,11 +75,11 @@ def parse_aws_config(text: str, profile: str) -> AwsConfig:
     services: dict[str, Any] = {}
     for section in parser.sections():
         kind, _, name = section.partition(" ")
-        members = {key: _parse_nested(value) for key, value in parser.items(section)}
+        settings = {key: _parse_nested(value) for key, value in parser.items(section)}
         if kind == "services":
-            services[name.strip().strip("\"'")] = members
+            services[name.strip().strip("\"'")] = settings
         elif section == profile or (kind == "profile" and name.strip().strip("\"'") == profile):
-            found |= members
+            found |= settings
     return AwsConfig(found, services)
 
 
@@ -92,13 +92,13 @@ def build_regional_host(service: str, region: str, *, fips: bool = False, dualst
         dualstack: the one that has IPv6, too.
     """
     domain, dualstack_domain, _ = _find_partition(region)
-    is_ssm_of_government = service != _MANAGER and region.startswith("us-gov-")
+    is_govcloud_ssm = service != _MANAGER and region.startswith("us-gov-")
     if dualstack and not (
         service == _MANAGER and (domain == "amazonaws.com" or (domain == "amazonaws.com.cn" and not fips))
     ):
         domain = dualstack_domain
-        is_ssm_of_government = False
-    return f"{service}{'-fips' if fips and not is_ssm_of_government else ''}.{region}.{domain}"
+        is_govcloud_ssm = False
+    return f"{service}{'-fips' if fips and not is_govcloud_ssm else ''}.{region}.{domain}"
 
 
 def find_global_endpoint(service: str, region: str, *, fips: bool = False) -> tuple[str, str]:
@@ -107,14 +107,14 @@ def find_global_endpoint(service: str, region: str, *, fips: bool = False) -> tu
     Args:
         service: ``iam`` or ``sts``.
     """
-    home = _find_partition(region)[2]
-    if service == "iam" and home in _IAM:
-        return ("iam-fips.amazonaws.com" if fips and home == "us-east-1" else _IAM[home]), home
-    return build_regional_host(service, home, fips=fips), home
+    home_region = _find_partition(region)[2]
+    if service == "iam" and home_region in _IAM:
+        return ("iam-fips.amazonaws.com" if fips and home_region == "us-east-1" else _IAM[home_region]), home_region
+    return build_regional_host(service, home_region, fips=fips), home_region
 
 
 def _find_partition(region: str) -> list[str]:
-    return next(names for beginning, *names in _PARTITIONS if region.startswith(beginning))
+    return next(names for prefix, *names in _PARTITIONS if region.startswith(prefix))
 
 
 def _parse_nested(value: str) -> Any:

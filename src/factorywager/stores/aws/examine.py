@@ -22,9 +22,9 @@ def examine(session: AwsSession, profile: str, action: str, terms: Terms) -> Flo
         return []
     try:
         access: AwsAccess = yield from session.identity.access(terms)
-        answer = yield from session.ask(action, {"MaxResults": 1}, terms)
-        if not answer.ok:
-            raise session.error(answer, action)
+        response = yield from session.ask(action, {"MaxResults": 1}, terms)
+        if not response.ok:
+            raise session.error(response, action)
     except FactoryWagerError as error:
         return [Diagnosis("problem", "AWS", error.message, error.hint)]
     return [Diagnosis("ok", "AWS", f"connected to {access.url} with access key {access.login.key}")]

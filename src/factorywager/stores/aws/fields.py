@@ -36,14 +36,14 @@ class JsonFields:
             value.wipe()
         return fields if isinstance(fields, dict) else None
 
-    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
-        for turn in count():
-            yield from back_off(turn, terms.deadline, "other processes keep changing this secret; try again")
+    def change_fields(self, ref: Ref, terms: Terms, change: FieldsChange) -> Flow[bool]:
+        for attempt in count():
+            yield from back_off(attempt, terms.deadline, "other processes keep changing this secret; try again")
             revision = yield from self._store.revision(ref, None, terms)
             fields = yield from self.read_fields(ref, terms)
             if revision is None or fields is None:
                 break
-            changed = make(fields)
+            changed = change(fields)
             if changed is None:
                 return False
             try:

@@ -55,13 +55,15 @@ class FormClient:
                 if not repeats or deadline.passed:
                     raise
                 return RestResponse(0, "", {}, error)
-            answer = _parse_response(reply.status, reply.body.decode(errors="replace"))
-            answer.body["now"] = reply.headers.now
+            response = _parse_response(reply.status, reply.body.decode(errors="replace"))
+            response.body["now"] = reply.headers.now
             reply.body[:] = bytes(len(reply.body))
-            return answer._replace(wait=reply.retry_after, final=not repeats and answer.kind not in _THROTTLING_ERRORS)
+            return response._replace(
+                wait=reply.retry_after, final=not repeats and response.kind not in _THROTTLING_ERRORS
+            )
 
-        answer, _ = yield from send_with_retries(send, deadline, _make_unavailable_error, self._quiet)
-        return answer
+        response, _ = yield from send_with_retries(send, deadline, _make_unavailable_error, self._quiet)
+        return response
 
 
 def find_xml_text(text: str, name: str) -> str:
@@ -77,5 +79,5 @@ def _parse_response(status: int, text: str) -> RestResponse:
     )
 
 
-def _make_unavailable_error(answer: RestResponse) -> StoreError:
-    return answer.failure or PlatformError(f"AWS returned HTTP {answer.status}", native=answer.status)
+def _make_unavailable_error(response: RestResponse) -> StoreError:
+    return response.failure or PlatformError(f"AWS returned HTTP {response.status}", native=response.status)

@@ -111,9 +111,9 @@ class AwsIdentity:
     def where(self) -> str | None:
         """See `abilities.Remote`: the profile or access key, the region and the endpoint."""
         profile = self._profile or os.environ.get("AWS_PROFILE")
-        who = profile or os.environ.get("AWS_ACCESS_KEY_ID")
+        identity = profile or os.environ.get("AWS_ACCESS_KEY_ID")
         endpoint = _EMPTY_CONFIG.endpoint(self._service.section, os.environ)
-        return f"{who} {find_region(os.environ)} {endpoint}" if who else None
+        return f"{identity} {find_region(os.environ)} {endpoint}" if identity else None
 
     def access(self, terms: Terms) -> Flow[AwsAccess]:
         """
@@ -131,18 +131,18 @@ class AwsIdentity:
             UnavailableError, ArgumentValueError: see `access`.
         """
         environment = {**os.environ, "AWS_PROFILE": self._profile} if self._profile else os.environ
-        configured = read_aws_config(environment, ("region", "endpoint", "ca_bundle", "mfa_serial"))
-        region = key.region or find_region(environment) or configured.profile.get("region")
+        config = read_aws_config(environment, ("region", "endpoint", "ca_bundle", "mfa_serial"))
+        region = key.region or find_region(environment) or config.profile.get("region")
         if not region:
             raise _make_no_region_error()
-        access = self._build_access(AwsCredentials(key.key, key.secret, key.token), region, configured)
-        return _add_device(access, configured) if self._profile else access  # else the key may be another user's
+        access = self._build_access(AwsCredentials(key.key, key.secret, key.token), region, config)
+        return _add_mfa_serial(access, config) if self._profile else access  # else the key may be another user's
 
-    def _build_access(self, login: AwsCredentials, region: str, configured: AwsConfig) -> AwsAccess:
-        self.client.authorities = os.environ.get("AWS_CA_BUNDLE") or configured.profile.get("ca_bundle")
-        fips, dualstack = (configured.is_enabled(f"use_{each}_endpoint", os.environ) for each in ("fips", "dualstack"))
+    def _build_access(self, login: AwsCredentials, region: str, config: AwsConfig) -> AwsAccess:
+        self.client.authorities = os.environ.get("AWS_CA_BUNDLE") or config.profile.get("ca_bundle")
+        fips, dualstack = (config.is_enabled(f"use_{each}_endpoint", os.environ) for each in ("fips", "dualstack"))
         url = parse_origin(
-            configured.endpoint(self._service.section, os.environ)
+            config.endpoint(self._service.section, os.environ)
             or f"https://{build_regional_host(self._service.name, region, fips=fips, dualstack=dualstack)}",
             _PORT,
             f"the AWS {self._service.name} endpoint",
@@ -184,7 +184,7 @@ class AwsIdentity:
                     session.set_config_variable("region", region)
                 frozen = self._fetch_credentials(session, terms)
             region = session.get_config_variable("region")
-            configured = AwsConfig(session.get_scoped_config(), session.full_config.get("services") or {})
+            config = AwsConfig(session.get_scoped_config(), session.full_config.get("services") or {})
             if frozen is None:
                 raise AuthenticationError(
                     "no AWS credentials found",
@@ -199,7 +199,7 @@ class AwsIdentity:
         if not region:
             raise _make_no_region_error()
         login = AwsCredentials(frozen.access_key, frozen.secret_key, frozen.token or None)
-        return _add_device(self._build_access(login, region, configured), configured)
+        return _add_mfa_serial(self._build_access(login, region, config), config)
 
     def _fetch_credentials(self, session: Any, terms: Terms) -> Any:
         """Have botocore find the credentials, with our MFA prompt and session cache; ``None`` if there are none."""
@@ -226,8 +226,8 @@ class AwsIdentity:
         return frozen
 
 
-def _add_device(access: AwsAccess, configured: AwsConfig) -> AwsAccess:
-    return access if access.login.token else access._replace(mfa_serial=configured.profile.get("mfa_serial") or None)
+def _add_mfa_serial(access: AwsAccess, config: AwsConfig) -> AwsAccess:
+    return access if access.login.token else access._replace(mfa_serial=config.profile.get("mfa_serial") or None)
 
 
 @contextmanager
@@ -236,10 +236,10 @@ def _suppress_botocore_logs() -> Iterator[None]:
     import logging
     from threading import get_ident
 
-    own = get_ident()
+    thread_id = get_ident()
 
     def is_from_other_thread(record: logging.LogRecord) -> bool:
-        return get_ident() != own
+        return get_ident() != thread_id
 
     loggers = [logging.getLogger(f"botocore.{name}") for name in ("auth", "credentials", "endpoint", "parsers")]
     for logger in loggers:

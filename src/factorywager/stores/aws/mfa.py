@@ -157,8 +157,11 @@ class RoleSessions:
         has_asked, self._has_asked = self._has_asked, False
         if not has_asked:  # a role further down the chain, which needs no code
             return
-        name, given = self._name(key), response["Credentials"]
-        self._known[name] = {**{each: given[each] for each in _KEYS}, "Expiration": given["Expiration"].isoformat()}
+        name, credentials = self._name(key), response["Credentials"]
+        self._known[name] = {
+            **{each: credentials[each] for each in _KEYS},
+            "Expiration": credentials["Expiration"].isoformat(),
+        }
         value = Secret(json.dumps({"Credentials": self._known[name]}))
         try:
             self._use_store(lambda store: store.set(Ref(AWS, name), value, self._terms, PLAIN))
@@ -211,9 +214,11 @@ def _read_cli_cache(key: str) -> _Credentials | None:
 def _parse_session(text: str | bytes) -> _Credentials | None:
     """The credentials in a cache entry; ``None`` if it is damaged."""
     try:
-        given = json.loads(text)["Credentials"]
-        found = {each: given[each] for each in _KEYS}
-        expiry = datetime.fromisoformat(given["Expiration"].replace("UTC", "Z"))  # the AWS CLI v1 writes `…:00UTC`
+        credentials = json.loads(text)["Credentials"]
+        found = {each: credentials[each] for each in _KEYS}
+        expiry = datetime.fromisoformat(
+            credentials["Expiration"].replace("UTC", "Z")
+        )  # the AWS CLI v1 writes `…:00UTC`
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
     if expiry.tzinfo is None or not all(isinstance(each, str) and each for each in found.values()):

@@ -36,14 +36,14 @@ def encode_secret_name(ref: Ref) -> str:
 
 def list_name_spellings(ref: Ref) -> tuple[str, ...]:
     """Return the names that the secret may have: with a literal ``!`` if AWS created it, and fully escaped."""
-    own = encode_secret_name(ref)
-    return (own.replace(_ESCAPED_BANG, "!"), own) if "!" in ref.service + ref.name else (own,)
+    encoded = encode_secret_name(ref)
+    return (encoded.replace(_ESCAPED_BANG, "!"), encoded) if "!" in ref.service + ref.name else (encoded,)
 
 
 def list_prefix_spellings(service: str) -> tuple[str, ...]:
     """The result of `encode_folder`, in each spelling."""
-    own = encode_folder(service)
-    return (own.replace(_ESCAPED_BANG, "!"), own) if "!" in service else (own,)
+    encoded = encode_folder(service)
+    return (encoded.replace(_ESCAPED_BANG, "!"), encoded) if "!" in service else (encoded,)
 
 
 def decode_ref(secret: str) -> Ref | None:

@@ -70,23 +70,23 @@ class ParameterStore(RestoreByRewriteMixin):
         return self._read(ref, "", terms)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        answer = yield from self._put(ref, value, True, terms)
-        if not answer.ok:
-            raise self._session.error(answer, "PutParameter")
+        response = yield from self._put(ref, value, True, terms)
+        if not response.ok:
+            raise self._session.error(response, "PutParameter")
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        answer = yield from self._put(ref, value, False, terms)
-        if answer.doubtful and not answer.ok:  # an earlier try may have made it
+        response = yield from self._put(ref, value, False, terms)
+        if response.doubtful and not response.ok:  # an earlier try may have made it
             return (yield from self.get(ref, terms)) == value
-        return answer.ok
+        return response.ok
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the parameter for good, with all its versions."""
         name = encode_parameter_name(ref)
         if not is_valid_name(name):
             return False
-        answer = yield from self._ask("DeleteParameter", {"Name": name}, terms)
-        return answer.ok or answer.doubtful
+        response = yield from self._ask("DeleteParameter", {"Name": name}, terms)
+        return response.ok or response.doubtful
 
     # --- several ------------------------------------------------------------------------------
 
@@ -99,8 +99,10 @@ class ParameterStore(RestoreByRewriteMixin):
         }
         values: dict[str, Secret] = {}
         for batch in _split_batches(list(wanted)):
-            answer = yield from self._ask("GetParameters", {"Names": batch, "WithDecryption": True}, terms)
-            values.update((wanted[entry["Name"]], _extract_value(entry)) for entry in answer.body.get("Parameters", ()))
+            response = yield from self._ask("GetParameters", {"Names": batch, "WithDecryption": True}, terms)
+            values.update(
+                (wanted[entry["Name"]], _extract_value(entry)) for entry in response.body.get("Parameters", ())
+            )
         return values
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
@@ -159,8 +161,8 @@ class ParameterStore(RestoreByRewriteMixin):
         """A text that identifies the last version; its value is not decrypted."""
         if not is_valid_name(encode_parameter_name(ref)):
             return None
-        answer = yield from self._ask("GetParameter", {"Name": encode_parameter_name(ref)}, terms)
-        return _format_revision(answer.body["Parameter"]) if answer.ok else None
+        response = yield from self._ask("GetParameter", {"Name": encode_parameter_name(ref)}, terms)
+        return _format_revision(response.body["Parameter"]) if response.ok else None
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         if not is_valid_name(encode_parameter_name(ref)):
@@ -185,8 +187,8 @@ class ParameterStore(RestoreByRewriteMixin):
         name = encode_parameter_name(ref)
         if not is_valid_name(name):
             return None
-        answer = yield from self._ask("GetParameter", {"Name": name + selector, "WithDecryption": True}, terms)
-        return _extract_value(answer.body.get("Parameter")) if answer.ok else None
+        response = yield from self._ask("GetParameter", {"Name": name + selector, "WithDecryption": True}, terms)
+        return _extract_value(response.body.get("Parameter")) if response.ok else None
 
     def _put(self, ref: Ref, value: Secret, replacing: bool, terms: Terms) -> Flow[RestResponse]:
         """Write a value. The response is not ``ok`` if the parameter exists and ``replacing`` is false.
@@ -198,15 +200,17 @@ class ParameterStore(RestoreByRewriteMixin):
         """
         self.check_limits(ref, value)
         name = encode_parameter_name(ref)
-        members = {"Name": name, "Value": value.reveal(), "Type": "SecureString", "Overwrite": replacing}
-        if replacing and (past := (yield from self._read_history(name, terms))):
-            last = max(past, key=lambda entry: int(entry["Version"]))
-            members |= {member: last[member] for member in _PRESERVED_FIELDS if last.get(member)}
-        return (yield from self._ask("PutParameter", members, terms))
+        params = {"Name": name, "Value": value.reveal(), "Type": "SecureString", "Overwrite": replacing}
+        if replacing and (history := (yield from self._read_history(name, terms))):
+            last = max(history, key=lambda entry: int(entry["Version"]))
+            params |= {field: last[field] for field in _PRESERVED_FIELDS if last.get(field)}
+        return (yield from self._ask("PutParameter", params, terms))
 
-    def _list_by_path(self, path: str, deep: bool, decrypted: bool, terms: Terms) -> Flow[dict[Ref, Mapping[str, Any]]]:
-        members = {"Path": path, "Recursive": deep, "WithDecryption": decrypted}
-        entries = yield from self._read_pages("GetParametersByPath", members, terms)
+    def _list_by_path(
+        self, path: str, recursive: bool, decrypted: bool, terms: Terms
+    ) -> Flow[dict[Ref, Mapping[str, Any]]]:
+        params = {"Path": path, "Recursive": recursive, "WithDecryption": decrypted}
+        entries = yield from self._read_pages("GetParametersByPath", params, terms)
         refs = {entry["Name"]: decode_ref(entry["Name"]) for entry in entries}
         return {ref: entry for entry in entries if (ref := refs[entry["Name"]]) is not None}
 
@@ -215,23 +219,23 @@ class ParameterStore(RestoreByRewriteMixin):
         return self._read_pages("GetParameterHistory", {"Name": name}, terms, _HISTORY_PAGE)
 
     def _read_pages(
-        self, action: str, members: Mapping[str, Any], terms: Terms, size: int = _BATCH
+        self, action: str, params: Mapping[str, Any], terms: Terms, size: int = _BATCH
     ) -> Flow[builtins.list[Mapping[str, Any]]]:
         found: builtins.list[Mapping[str, Any]] = []
-        more: Mapping[str, Any] = {}
+        page_token: Mapping[str, Any] = {}
         while True:
-            answer = yield from self._ask(action, {**members, **more, "MaxResults": size}, terms)
-            found += answer.body.get("Parameters", ())
-            if not answer.body.get("NextToken"):
+            response = yield from self._ask(action, {**params, **page_token, "MaxResults": size}, terms)
+            found += response.body.get("Parameters", ())
+            if not response.body.get("NextToken"):
                 return found
-            more = {"NextToken": answer.body["NextToken"]}
+            page_token = {"NextToken": response.body["NextToken"]}
 
-    def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
-        answer = yield from self._session.ask(action, members, terms)
-        if answer.ok or answer.kind in _ABSENT or answer.kind == _ALREADY_EXISTS:
-            return answer
-        raise self._session.error(answer, action)
+        response = yield from self._session.ask(action, params, terms)
+        if response.ok or response.kind in _ABSENT or response.kind == _ALREADY_EXISTS:
+            return response
+        raise self._session.error(response, action)
 
 
 def _split_batches(names: Sequence[str]) -> Iterator[Sequence[str]]:

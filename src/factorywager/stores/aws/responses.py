@@ -64,14 +64,14 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     return RestResponse(status if status >= 500 else _STATUS.get(kind, status), kind, {}, message=message)
 
 
-def is_absent(answer: RestResponse) -> bool:
+def is_absent(response: RestResponse) -> bool:
     """Return whether the secret does not exist, or is scheduled for deletion."""
-    return answer.kind == "ResourceNotFoundException" or is_deleted(answer)
+    return response.kind == "ResourceNotFoundException" or is_deleted(response)
 
 
-def is_deleted(answer: RestResponse) -> bool:
+def is_deleted(response: RestResponse) -> bool:
     """Return whether the secret is scheduled for deletion, which blocks its name. The API has no code for this."""
-    return answer.kind == "InvalidRequestException" and "delet" in answer.message
+    return response.kind == "InvalidRequestException" and "delet" in response.message
 
 
 def extract_value(body: dict[str, Any]) -> bytes:

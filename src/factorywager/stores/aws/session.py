@@ -34,14 +34,14 @@ class AwsSession:
         self._service = service
         self._store = store
         self._rest = RestClient(
-            self.identity, parse_response, lambda answer: self.error(answer, ""), _MAX_RESPONSE_SIZE
+            self.identity, parse_response, lambda response: self.error(response, ""), _MAX_RESPONSE_SIZE
         )
 
     def close(self) -> None:
         """Close the connections, and forget the credentials."""
         self._rest.close()
 
-    def ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request with retries, and return the final response.
 
         Args:
@@ -54,14 +54,14 @@ class AwsSession:
         """
         target = f"{self._service.target}.{action}"
         access = yield from self.identity.access(terms)
-        answer = yield from self._rest.ask("POST", "/", terms, members, target)
-        if answer.kind in EXPIRED_SESSION_ERRORS and (yield from self.identity.discard_session(access, terms)):
-            again = yield from self._rest.ask("POST", "/", terms, members, target)
-            return again._replace(doubtful=again.doubtful or answer.doubtful)
-        return answer
+        response = yield from self._rest.ask("POST", "/", terms, params, target)
+        if response.kind in EXPIRED_SESSION_ERRORS and (yield from self.identity.discard_session(access, terms)):
+            retried = yield from self._rest.ask("POST", "/", terms, params, target)
+            return retried._replace(doubtful=retried.doubtful or response.doubtful)
+        return response
 
-    def error(self, answer: RestResponse, action: str) -> StoreError:
+    def error(self, response: RestResponse, action: str) -> StoreError:
         """Return the error for a failed response."""
-        error = translate(answer, f"{self._service.name}:{action}")
+        error = translate(response, f"{self._service.name}:{action}")
         error.store = self._store
         return error

@@ -41,17 +41,17 @@ def sign_headers(
         host: includes the port, unless it is the scheme's default.
         now: in UTC. AWS rejects a request that is five minutes old.
     """
-    moment = now.strftime("%Y%m%dT%H%M%SZ")
-    kind = FORM if action is None else "application/x-amz-json-1.1"
-    headers = {"content-type": kind, "host": host, "x-amz-date": moment}
+    timestamp = now.strftime("%Y%m%dT%H%M%SZ")
+    content_type = FORM if action is None else "application/x-amz-json-1.1"
+    headers = {"content-type": content_type, "host": host, "x-amz-date": timestamp}
     if login.token is not None:
         headers["x-amz-security-token"] = login.token
     if action is not None:
         headers["x-amz-target"] = action
-    scope = f"{moment[:8]}/{region}/{service}/aws4_request"
+    scope = f"{timestamp[:8]}/{region}/{service}/aws4_request"
     text = build_canonical_request("POST", "/", "", headers, hashlib.sha256(body).hexdigest())
     headers["authorization"] = format_authorization(
-        login.key, scope, headers, compute_signature(login.secret, scope, moment, text)
+        login.key, scope, headers, compute_signature(login.secret, scope, timestamp, text)
     )
     return headers
 
@@ -84,18 +84,18 @@ def canonicalize_path(path: str) -> str:
     return quote(f"/{'/'.join(kept)}{'/' if kept and path.endswith('/') else ''}", safe="/~")
 
 
-def compute_signature(secret: str, scope: str, moment: str, text: str) -> str:
+def compute_signature(secret: str, scope: str, timestamp: str, text: str) -> str:
     """
     Args:
         scope: ``DAY/REGION/SERVICE/aws4_request``.
-        moment: as the header X-Amz-Date has it.
+        timestamp: as the header X-Amz-Date has it.
         text: see `build_canonical_request`.
     """
     key = f"AWS4{secret}".encode()
     for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
-    whole = f"AWS4-HMAC-SHA256\n{moment}\n{scope}\n{hashlib.sha256(text.encode('latin-1')).hexdigest()}"
-    return hmac.digest(key, whole.encode(), "sha256").hex()
+    string_to_sign = f"AWS4-HMAC-SHA256\n{timestamp}\n{scope}\n{hashlib.sha256(text.encode('latin-1')).hexdigest()}"
+    return hmac.digest(key, string_to_sign.encode(), "sha256").hex()
 
 
 def format_authorization(key: str, scope: str, names: Iterable[str], signature: str) -> str:

@@ -72,36 +72,40 @@ class AwsStore(ConcurrentBulkMixin):
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        refused: RestResponse | None = None
+        rejected: RestResponse | None = None
         for secret in list_name_spellings(ref):
             if len(secret) > MAX_NAME_LENGTH:
                 continue
-            members = {"SecretId": secret, "VersionStage": _CURRENT}
-            answer = yield from self._session.ask("GetSecretValue", members, terms)
-            answer = yield from self._ensure_fresh(ref, secret, answer, terms)
-            if answer.ok:
-                return Secret(extract_value(answer.body))
-            refused = refused if is_absent(answer) else answer
-        if refused is not None:
-            raise self._session.error(refused, "GetSecretValue")
+            params = {"SecretId": secret, "VersionStage": _CURRENT}
+            response = yield from self._session.ask("GetSecretValue", params, terms)
+            response = yield from self._ensure_fresh(ref, secret, response, terms)
+            if response.ok:
+                return Secret(extract_value(response.body))
+            rejected = rejected if is_absent(response) else response
+        if rejected is not None:
+            raise self._session.error(rejected, "GetSecretValue")
         return None
 
-    def _ensure_fresh(self, ref: Ref, secret: str, answer: RestResponse, terms: Terms) -> Flow[RestResponse]:
+    def _ensure_fresh(self, ref: Ref, secret: str, response: RestResponse, terms: Terms) -> Flow[RestResponse]:
         """Return ``response``, or the version that this process wrote if AWS is still serving an older one."""
         written = self._latest.get(ref)
-        if written in (None, answer.body.get("VersionId")) or is_deleted(answer):
-            return answer
-        for turn in range(_MAX_ATTEMPTS):
+        if written in (None, response.body.get("VersionId")) or is_deleted(response):
+            return response
+        for attempt in range(_MAX_ATTEMPTS):
             yield from back_off(
-                turn, terms.deadline, "AWS accepted the write but is still returning older data; try again in a moment"
+                attempt,
+                terms.deadline,
+                "AWS accepted the write but is still returning older data; try again in a moment",
             )
-            own = yield from self._session.ask("GetSecretValue", {"SecretId": secret, "VersionId": written}, terms)
-            if own.ok and _CURRENT in own.body.get("VersionStages", ()):
-                return own
-            if own.ok or answer.ok or not is_absent(own) or is_deleted(own):
+            by_version = yield from self._session.ask(
+                "GetSecretValue", {"SecretId": secret, "VersionId": written}, terms
+            )
+            if by_version.ok and _CURRENT in by_version.body.get("VersionStages", ()):
+                return by_version
+            if by_version.ok or response.ok or not is_absent(by_version) or is_deleted(by_version):
                 break
         self._latest.forget(ref)  # the version was replaced, or the secret deleted
-        return answer
+        return response
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         if min(map(len, list_name_spellings(ref))) > MAX_NAME_LENGTH:
@@ -109,30 +113,30 @@ class AwsStore(ConcurrentBulkMixin):
         _check_length(value)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        members = _build_value_fields(value)
+        params = _build_value_fields(value)
         secret = yield from self._require_name(ref, terms)
         for _ in range(_MAX_ATTEMPTS):
-            answer = yield from self._ask("PutSecretValue", {"SecretId": secret, **members}, terms)
-            if is_deleted(answer):
+            response = yield from self._ask("PutSecretValue", {"SecretId": secret, **params}, terms)
+            if is_deleted(response):
                 yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
-            elif answer.ok or (yield from self._create_secret(secret, members, terms)).ok:
-                self._latest.record(ref, members["ClientRequestToken"])
+            elif response.ok or (yield from self._create_secret(secret, params, terms)).ok:
+                self._latest.record(ref, params["ClientRequestToken"])
                 return
-        raise self._session.error(answer, "PutSecretValue")
+        raise self._session.error(response, "PutSecretValue")
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        members = _build_value_fields(value)
+        params = _build_value_fields(value)
         secret = yield from self._require_name(ref, terms)
-        answer = yield from self._create_secret(secret, members, terms)
-        if not is_deleted(answer):
-            if answer.ok:
-                self._latest.record(ref, members["ClientRequestToken"])
-            return answer.ok
+        response = yield from self._create_secret(secret, params, terms)
+        if not is_deleted(response):
+            if response.ok:
+                self._latest.record(ref, params["ClientRequestToken"])
+            return response.ok
         yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
-        answer = yield from self._ask("PutSecretValue", {"SecretId": secret, **members}, terms)
-        if not answer.ok:
-            raise self._session.error(answer, "PutSecretValue")
-        self._latest.record(ref, members["ClientRequestToken"])
+        response = yield from self._ask("PutSecretValue", {"SecretId": secret, **params}, terms)
+        if not response.ok:
+            raise self._session.error(response, "PutSecretValue")
+        self._latest.record(ref, params["ClientRequestToken"])
         return True
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -141,8 +145,8 @@ class AwsStore(ConcurrentBulkMixin):
         if secret is None:
             return False
         self._latest.forget(ref)
-        answer = yield from self._ask("DeleteSecret", {"SecretId": secret}, terms)
-        return answer.ok or (is_deleted(answer) and answer.doubtful)
+        response = yield from self._ask("DeleteSecret", {"SecretId": secret}, terms)
+        return response.ok or (is_deleted(response) and response.doubtful)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         secret = yield from self._find_name(ref, terms)
@@ -163,12 +167,12 @@ class AwsStore(ConcurrentBulkMixin):
         found: dict[str, Secret] = {}
         for at in range(0, len(secrets), _BATCH):
             batch = secrets[at : at + _BATCH]
-            answer = yield from self._session.ask("BatchGetSecretValue", {"SecretIdList": batch}, terms)
-            for entry in answer.body.get("SecretValues", ()):
+            response = yield from self._session.ask("BatchGetSecretValue", {"SecretIdList": batch}, terms)
+            for entry in response.body.get("SecretValues", ()):
                 name = wanted[entry["Name"]]
                 if self._latest.get(Ref(service, name)) in (None, entry.get("VersionId")):
                     found[name] = Secret(extract_value(entry))
-            failed = {entry["SecretId"]: entry["ErrorCode"] for entry in answer.body.get("Errors", ())}
+            failed = {entry["SecretId"]: entry["ErrorCode"] for entry in response.body.get("Errors", ())}
             # a policy may allow single reads only; and the answer to a single read shows why it fails
             rest = [
                 wanted[secret]
@@ -176,8 +180,8 @@ class AwsStore(ConcurrentBulkMixin):
                 if failed.get(secret) != "ResourceNotFoundException" or self._latest.get(Ref(service, wanted[secret]))
             ]
             names = [name for name in rest if name not in found]
-            alone = yield from map_names(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
-            found.update((name, value) for name, value in alone.items() if value is not None)
+            singles = yield from map_names(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
+            found.update((name, value) for name, value in singles.items() if value is not None)
         return found
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
@@ -208,28 +212,28 @@ class AwsStore(ConcurrentBulkMixin):
         revision is checked first; a deletion can be undone.
         """
         secret = yield from self._require_name(ref, terms)
-        members = None if value is None else _build_value_fields(value)
-        if revision is None and members is not None:
-            answer = yield from self._create_secret(secret, members, terms)
-            if answer.ok:
-                self._latest.record(ref, members["ClientRequestToken"])
-                return members["ClientRequestToken"]
-            if not is_deleted(answer):
+        params = None if value is None else _build_value_fields(value)
+        if revision is None and params is not None:
+            response = yield from self._create_secret(secret, params, terms)
+            if response.ok:
+                self._latest.record(ref, params["ClientRequestToken"])
+                return params["ClientRequestToken"]
+            if not is_deleted(response):
                 raise revised(self.name, ref)
             yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
         found = yield from self._describe(ref, secret, terms)
         version = None if found is None else _find_current_version(found)
         if revision is not None and version != revision:
             raise revised(self.name, ref)
-        if members is None:
+        if params is None:
             if version is not None and revision is None:
                 raise revised(self.name, ref)
             self._latest.forget(ref)
             yield from self._ask("DeleteSecret", {"SecretId": secret}, terms)
             return None
-        token = members["ClientRequestToken"]
+        token = params["ClientRequestToken"]
         stage = f"factorywager-{token}"
-        yield from self._ask("PutSecretValue", {"SecretId": secret, "VersionStages": [stage], **members}, terms)
+        yield from self._ask("PutSecretValue", {"SecretId": secret, "VersionStages": [stage], **params}, terms)
         move = {"SecretId": secret, "VersionStage": _CURRENT, "MoveToVersionId": token, "RemoveFromVersionId": version}
         moved = yield from self._session.ask("UpdateSecretVersionStage", move, terms)
         unmark = {"SecretId": secret, "VersionStage": stage, "RemoveFromVersionId": token}
@@ -243,22 +247,22 @@ class AwsStore(ConcurrentBulkMixin):
 
     # --- the service --------------------------------------------------------------------------
 
-    def _ask(self, action: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found"."""
-        answer = yield from self._session.ask(action, members, terms)
-        if answer.ok or is_absent(answer):
-            return answer
-        raise self._session.error(answer, action)
+        response = yield from self._session.ask(action, params, terms)
+        if response.ok or is_absent(response):
+            return response
+        raise self._session.error(response, action)
 
     def _find_name(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """Return the AWS name for an entry, whether or not it exists; ``None`` if the name would be too long."""
-        own = encode_secret_name(ref)
+        encoded = encode_secret_name(ref)
         for secret in list_name_spellings(ref):
-            if secret != own and len(secret) <= MAX_NAME_LENGTH:  # AWS may have created it with this name
-                answer = yield from self._session.ask("DescribeSecret", {"SecretId": secret}, terms)
-                if answer.ok:
+            if secret != encoded and len(secret) <= MAX_NAME_LENGTH:  # AWS may have created it with this name
+                response = yield from self._session.ask("DescribeSecret", {"SecretId": secret}, terms)
+                if response.ok:
                     return secret
-        return own if len(own) <= MAX_NAME_LENGTH else None
+        return encoded if len(encoded) <= MAX_NAME_LENGTH else None
 
     def _require_name(self, ref: Ref, terms: Terms) -> Flow[str]:
         """
@@ -272,24 +276,30 @@ class AwsStore(ConcurrentBulkMixin):
 
     def _describe(self, ref: Ref, secret: str, terms: Terms) -> Flow[dict[str, Any] | None]:
         """The service's description of a secret; ``None`` if it has no value, or is deleted."""
-        answer = yield from self._ask("DescribeSecret", {"SecretId": secret}, terms)
+        response = yield from self._ask("DescribeSecret", {"SecretId": secret}, terms)
         written = self._latest.get(ref)
-        if written is not None and _find_current_version(answer.body) != written and "DeletedDate" not in answer.body:
-            own = yield from self._session.ask("GetSecretValue", {"SecretId": secret, "VersionId": written}, terms)
-            if own.ok and _CURRENT in own.body.get("VersionStages", ()):  # the description is stale
-                return {**answer.body, "VersionIdsToStages": {written: [_CURRENT]}}
-        return None if _find_current_version(answer.body) is None or "DeletedDate" in answer.body else answer.body
+        if (
+            written is not None
+            and _find_current_version(response.body) != written
+            and "DeletedDate" not in response.body
+        ):
+            by_version = yield from self._session.ask(
+                "GetSecretValue", {"SecretId": secret, "VersionId": written}, terms
+            )
+            if by_version.ok and _CURRENT in by_version.body.get("VersionStages", ()):  # the description is stale
+                return {**response.body, "VersionIdsToStages": {written: [_CURRENT]}}
+        return None if _find_current_version(response.body) is None or "DeletedDate" in response.body else response.body
 
     def _describe_all(self, service: str | None, terms: Terms) -> Flow[dict[Ref, dict[str, Any]]]:
         """The service's description of each secret that has a value."""
-        members: dict[str, Any] = {"MaxResults": _PAGE}
+        params: dict[str, Any] = {"MaxResults": _PAGE}
         folders = () if service is None else tuple(filter(None, list_prefix_spellings(service)))
         if folders:
-            members["Filters"] = [{"Key": "name", "Values": [*folders]}]  # the beginning of the name
+            params["Filters"] = [{"Key": "name", "Values": [*folders]}]  # the beginning of the name
         found: dict[Ref, dict[str, Any]] = {}
         while True:
-            answer = yield from self._ask("ListSecrets", members, terms)
-            for entry in answer.body.get("SecretList", ()):
+            response = yield from self._ask("ListSecrets", params, terms)
+            for entry in response.body.get("SecretList", ()):
                 ref = decode_ref(entry["Name"])
                 if (
                     ref is not None
@@ -298,21 +308,21 @@ class AwsStore(ConcurrentBulkMixin):
                     and _find_current_version(entry)
                 ):
                     found[ref] = entry
-            if not answer.body.get("NextToken"):
+            if not response.body.get("NextToken"):
                 break
-            members["NextToken"] = answer.body["NextToken"]
+            params["NextToken"] = response.body["NextToken"]
         for ref in self._latest.list_missing(service, found):
             described = yield from self._describe(ref, (yield from self._require_name(ref, terms)), terms)
             if described is not None:
                 found[ref] = described
         return found
 
-    def _create_secret(self, secret: str, members: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _create_secret(self, secret: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Create a secret. The response is not ``ok`` if its name is taken."""
-        answer = yield from self._session.ask("CreateSecret", {"Name": secret, **members}, terms)
-        if answer.ok or is_deleted(answer) or answer.kind == "ResourceExistsException":
-            return answer
-        raise self._session.error(answer, "CreateSecret")
+        response = yield from self._session.ask("CreateSecret", {"Name": secret, **params}, terms)
+        if response.ok or is_deleted(response) or response.kind == "ResourceExistsException":
+            return response
+        raise self._session.error(response, "CreateSecret")
 
 
 def _build_value_fields(value: Secret) -> dict[str, str]:
@@ -324,8 +334,8 @@ def _build_value_fields(value: Secret) -> dict[str, str]:
     _check_length(value)
     with value.bytes as view:
         binary = None if is_text(value) else base64.b64encode(view).decode()
-    member = {"SecretString": value.reveal()} if binary is None else {"SecretBinary": binary}
-    return {**member, "ClientRequestToken": str(uuid.uuid4())}
+    field = {"SecretString": value.reveal()} if binary is None else {"SecretBinary": binary}
+    return {**field, "ClientRequestToken": str(uuid.uuid4())}
 
 
 def _find_current_version(entry: Mapping[str, Any]) -> str | None:
@@ -334,8 +344,8 @@ def _find_current_version(entry: Mapping[str, Any]) -> str | None:
     return next((version for version, stages in versions.items() if _CURRENT in stages), None)
 
 
-def _read_timestamp(entry: Mapping[str, Any], member: str) -> datetime | None:
-    return datetime.fromtimestamp(entry[member], UTC) if member in entry else None
+def _read_timestamp(entry: Mapping[str, Any], field: str) -> datetime | None:
+    return datetime.fromtimestamp(entry[field], UTC) if field in entry else None
 
 
 def _check_length(value: Secret) -> None:

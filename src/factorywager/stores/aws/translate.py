@@ -21,56 +21,56 @@ STORE: Final = "aws"
 _DENIED: Final = frozenset({"AccessDeniedException", "AccessDenied", "AuthorizationError", "OptInRequired"})
 
 
-def translate(answer: RestResponse, action: str) -> StoreError:
+def translate(response: RestResponse, action: str) -> StoreError:
     """Return the error for a failed response.
 
     Args:
         action: the IAM action, such as ``secretsmanager:GetSecretValue``.
     """
-    error = answer.failure or _make_error(answer, action)
+    error = response.failure or _make_error(response, action)
     error.store = STORE
-    error.native = answer.kind or None
+    error.native = response.kind or None
     return error
 
 
-def _make_error(answer: RestResponse, action: str) -> StoreError:  # noqa: PLR0911 - a table
-    if answer.kind in INVALID_CREDENTIAL_ERRORS:
-        late = "xpired" in answer.message or answer.kind == "ExpiredTokenException"
+def _make_error(response: RestResponse, action: str) -> StoreError:  # noqa: PLR0911 - a table
+    if response.kind in INVALID_CREDENTIAL_ERRORS:
+        has_expired = "xpired" in response.message or response.kind == "ExpiredTokenException"
         return AuthenticationError(
             "the credentials have expired, or this machine's clock is wrong"
-            if late
+            if has_expired
             else "AWS does not recognize the credentials",
             hint="run `aws sts get-caller-identity` to check your credentials",
         )
-    if answer.kind in _DENIED:
+    if response.kind in _DENIED:
         return AccessDeniedError(
             f"permission denied: your IAM policies do not allow {action}",
             hint="allow this action on the secret in an IAM policy",
         )
-    if answer.kind in ("DecryptionFailure", "EncryptionFailure", "InvalidKeyId"):
+    if response.kind in ("DecryptionFailure", "EncryptionFailure", "InvalidKeyId"):
         return AccessDeniedError(
             "cannot use the secret's KMS key", hint="allow kms:Decrypt and kms:GenerateDataKey on the key"
         )
-    if answer.kind == "InvalidParameterException" and "replica regions" in answer.message:
+    if response.kind == "InvalidParameterException" and "replica regions" in response.message:
         return ConflictError(
             "cannot delete a secret that is replicated to other regions",
             hint="remove the replicas first with `aws secretsmanager remove-regions-from-replication`",
         )
-    if answer.kind == "InvalidParameterException" and "replica secret" in answer.message:
+    if response.kind == "InvalidParameterException" and "replica secret" in response.message:
         return ConflictError(
             "the secret is a replica and can only be changed in its primary region",
             hint="set AWS_REGION to the PrimaryRegion shown by `aws secretsmanager describe-secret`",
         )
-    if answer.kind == "HierarchyTypeMismatchException":
+    if response.kind == "HierarchyTypeMismatchException":
         return ConflictError(
             "the existing parameter is not a SecureString",
             hint="use a different name; AWS cannot change a parameter's type",
         )
-    if answer.kind in ("LimitExceededException", "ParameterLimitExceeded"):
+    if response.kind in ("LimitExceededException", "ParameterLimitExceeded"):
         return StorageFullError(
             "the AWS account has reached its quota of secrets or versions",
             hint="request an increase in AWS Service Quotas",
         )
-    if answer.retryable:
+    if response.retryable:
         return UnavailableError.for_now("AWS is temporarily unavailable", hint="try again later")
     return PlatformError("AWS rejected the request", hint="look up the request in CloudTrail to see why")

@@ -58,8 +58,8 @@ class AzureIdentity:
         def request() -> HttpRequest:
             return HttpRequest(self.client, "GET", f"{url}/secrets?api-version=7.4", terms.deadline)
 
-        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
-        return parse_resource(answer.challenge, url)
+        response = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
+        return parse_resource(response.challenge, url)
 
     def where(self) -> str:
         """The vault's address; see `abilities.Remote`."""

@@ -93,8 +93,8 @@ class AzureLogin:
             argv = ["az", "account", "get-access-token", f"--resource={resource}", "--output=json"]
             done = yield from run_store_command(argv, terms.deadline)
         except PlatformError:
-            what = f"no Azure credentials found: set {', '.join(_PRINCIPAL)}, or install the Azure CLI (az)"
-            raise self._error(LoginRejection(what)) from None
+            message = f"no Azure credentials found: set {', '.join(_PRINCIPAL)}, or install the Azure CLI (az)"
+            raise self._error(LoginRejection(message)) from None
         if done.status:
             code = _CODE.search(done.errors)
             raise self._error(LoginRejection("`az` is not logged in", code=code[0] if code else ""))
@@ -118,26 +118,28 @@ class AzureLogin:
             "scope": f"{resource}/.default",
         }
         url = f"{host}/{quote(tenant, safe='')}/oauth2/v2.0/token"
-        kind = {"Content-Type": "application/x-www-form-urlencoded"}
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
 
         def request() -> HttpRequest:
-            return HttpRequest(self._client, "POST", url, terms.deadline, headers=kind, body=urlencode(form).encode())
+            return HttpRequest(
+                self._client, "POST", url, terms.deadline, headers=headers, body=urlencode(form).encode()
+            )
 
-        answer = yield from send_unauthenticated(request, _parse_response, terms, self._throttle, translate)
-        if not answer.ok:
-            codes = answer.body.get("error_codes")
+        response = yield from send_unauthenticated(request, _parse_response, terms, self._throttle, translate)
+        if not response.ok:
+            codes = response.body.get("error_codes")
             code = f"AADSTS{codes[0]}" if isinstance(codes, list) and codes and isinstance(codes[0], int) else ""
             raise self._error(
-                LoginRejection("Azure rejected the credentials for AZURE_CLIENT_ID", answer.rejection or "", code)
+                LoginRejection("Azure rejected the credentials for AZURE_CLIENT_ID", response.rejection or "", code)
             )
-        lifetime = answer.body.get("expires_in")
+        lifetime = response.body.get("expires_in")
         return AzureToken(
-            self._require_token(answer.body, "access_token"),
+            self._require_token(response.body, "access_token"),
             lifetime if isinstance(lifetime, int) else MIN_TOKEN_LIFETIME,
         )
 
-    def _require_token(self, document: Mapping[str, Any], member: str) -> str:
-        found = document.get(member)
+    def _require_token(self, document: Mapping[str, Any], field: str) -> str:
+        found = document.get(field)
         if not isinstance(found, str):
             raise self._error(LoginRejection("the Azure login returned no token"))
         return found
@@ -145,17 +147,17 @@ class AzureLogin:
 
 def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """Parse a login response. Unlike Azure's services, it has ``error`` as a string, next to ``error_codes``."""
-    answer = RestResponse.parse(200, raw)
-    kind = answer.kind if status < 400 else str(answer.body.get("error") or status)
-    return answer._replace(status=status, kind=kind)
+    response = RestResponse.parse(200, raw)
+    kind = response.kind if status < 400 else str(response.body.get("error") or status)
+    return response._replace(status=status, kind=kind)
 
 
 def _compute_seconds_left(document: Mapping[str, Any]) -> float:
     """The seconds that a token of ``az`` has left.  Before 2.54, only a local time says when it ends."""
-    ends = document.get("expires_on")
-    if not isinstance(ends, int):
+    expires_at = document.get("expires_on")
+    if not isinstance(expires_at, int):
         try:
-            ends = datetime.fromisoformat(str(document.get("expiresOn"))).timestamp()
+            expires_at = datetime.fromisoformat(str(document.get("expiresOn"))).timestamp()
         except ValueError:
             return MIN_TOKEN_LIFETIME
-    return ends - time.time()
+    return expires_at - time.time()

@@ -29,8 +29,8 @@ def encode_secret_name(ref: Ref) -> str:
     if ref.service == ROOT_SERVICE and _VALID_NAME.fullmatch(ref.name):
         return ref.name
     readable = re.sub("[^0-9a-z]+", "-", f"{ref.service}-{ref.name}".lower()).strip("-")[:_READABLE]
-    whole = sha256("\0".join(ref).encode()).hexdigest()
-    return f"{readable}-{whole[:16]}".lstrip("-")
+    digest = sha256("\0".join(ref).encode()).hexdigest()
+    return f"{readable}-{digest[:16]}".lstrip("-")
 
 
 def build_tags(ref: Ref) -> dict[str, str] | None:
@@ -42,7 +42,7 @@ def build_tags(ref: Ref) -> dict[str, str] | None:
 
 def decode_ref(secret: Mapping[str, Any]) -> Ref | None:
     """Return the `Ref` for a secret's description, or ``None`` if its tags do not match its name."""
-    own = secret["id"].partition("/secrets/")[2].partition("/")[0]
+    name = secret["id"].partition("/secrets/")[2].partition("/")[0]
     tags = secret.get("tags") or {}
-    ref = Ref(tags.get(_SERVICE) or ROOT_SERVICE, tags.get(_NAME) or own)
-    return ref if encode_secret_name(ref).lower() == own.lower() else None
+    ref = Ref(tags.get(_SERVICE) or ROOT_SERVICE, tags.get(_NAME) or name)
+    return ref if encode_secret_name(ref).lower() == name.lower() else None

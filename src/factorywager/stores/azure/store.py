@@ -49,13 +49,13 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return self._read(ref, "", terms)
 
     def _read(self, ref: Ref, version: str, terms: Terms) -> Flow[Secret | None]:
-        answer = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}{version}?{_VERSION}", terms)
-        if is_absent(answer):
+        response = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}{version}?{_VERSION}", terms)
+        if is_absent(response):
             return None
-        value = answer.body.get("value")
-        if not isinstance(value, str) or "id" not in answer.body:
+        value = response.body.get("value")
+        if not isinstance(value, str) or "id" not in response.body:
             raise CorruptError("the server's response contains no value", store=STORE)
-        if decode_ref(answer.body) is None:
+        if decode_ref(response.body) is None:
             raise ConflictError(
                 "this name maps to a Key Vault secret that is already used for a different name",
                 hint="choose another name",
@@ -78,23 +78,23 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         self.check_limits(ref, value)
         secret, tags = encode_secret_name(ref), build_tags(ref)
         assert tags is not None  # checked above
-        for turn in range(_MAX_ATTEMPTS):
+        for attempt in range(_MAX_ATTEMPTS):
             yield from back_off(
-                turn,
+                attempt,
                 terms.deadline,
                 "Key Vault is still recovering a deleted secret with this name; try again in a moment",
             )
-            kept = yield from self._read_properties(ref, terms)
-            marks = {**kept.get("tags", {}), **tags, _WRITTEN_TAG: str(time.time_ns())}
-            if len(marks) > _MAX_TAGS:
-                del marks[_WRITTEN_TAG]
-            body = {**kept, "value": value.reveal(), "tags": marks}
-            answer = yield from self._ask("PUT", f"/secrets/{secret}?{_VERSION}", terms, body)
-            if answer.ok:
+            properties = yield from self._read_properties(ref, terms)
+            all_tags = {**properties.get("tags", {}), **tags, _WRITTEN_TAG: str(time.time_ns())}
+            if len(all_tags) > _MAX_TAGS:
+                del all_tags[_WRITTEN_TAG]
+            body = {**properties, "value": value.reveal(), "tags": all_tags}
+            response = yield from self._ask("PUT", f"/secrets/{secret}?{_VERSION}", terms, body)
+            if response.ok:
                 return
-            if not turn:
+            if not attempt:
                 yield from self._ask("POST", f"/deletedsecrets/{secret}/recover?{_VERSION}", terms, {})
-        raise translate(answer)
+        raise translate(response)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the secret, which the vault can recover for some days."""
@@ -103,14 +103,14 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         """A deletion takes some seconds, and only then can the vault forget the secret."""
         deleting = yield from self.delete(ref, terms)
-        for turn in range(_MAX_ATTEMPTS):
+        for attempt in range(_MAX_ATTEMPTS):
             yield from back_off(
-                turn, terms.deadline, "the secret was deleted but not purged, so it can still be recovered"
+                attempt, terms.deadline, "the secret was deleted but not purged, so it can still be recovered"
             )
-            answer = yield from self._ask("DELETE", f"/deletedsecrets/{encode_secret_name(ref)}?{_VERSION}", terms)
-            if answer.ok or not deleting:
+            response = yield from self._ask("DELETE", f"/deletedsecrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+            if response.ok or not deleting:
                 return
-        raise translate(answer)
+        raise translate(response)
 
     # --- several ------------------------------------------------------------------------------
 
@@ -167,18 +167,18 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
         The result is empty if the identity may write but not read.
         """
-        answer = yield from self._api.ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
-        found = answer.body
-        if answer.kind == "SecretDisabled":
+        response = yield from self._api.ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+        found = response.body
+        if response.kind == "SecretDisabled":
             found = next(reversed((yield from self._versions(ref, terms))), {})
-        elif not answer.ok and answer.status not in (403, 404):
-            raise translate(answer)
-        kept = {name: found[name] for name in ("tags", "contentType") if found.get(name)}
+        elif not response.ok and response.status not in (403, 404):
+            raise translate(response)
+        properties = {name: found[name] for name in ("tags", "contentType") if found.get(name)}
         dates = found.get("attributes") or {}
         attributes = {name: dates[name] for name in ("nbf", "exp") if dates.get(name)}
         if "exp" in attributes and attributes["exp"] < time.time():  # the new value has not expired
             del attributes["exp"]
-        return kept | ({"attributes": attributes} if attributes else {})
+        return properties | ({"attributes": attributes} if attributes else {})
 
     def _list_enabled(self, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The secrets that can be read."""
@@ -196,18 +196,18 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         found: builtins.list[dict[str, Any]] = []
         query = _VERSION
         while query:
-            answer = yield from self._ask("GET", f"{path}?{query}", terms)
-            found += answer.body.get("value") or ()
+            response = yield from self._ask("GET", f"{path}?{query}", terms)
+            found += response.body.get("value") or ()
             # a whole URL, of which only the query is taken: the token goes to the vault that was named
-            query = str(answer.body.get("nextLink") or "").partition("?")[2]
+            query = str(response.body.get("nextLink") or "").partition("?")[2]
         return found
 
     def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and a conflict with a soft-deleted secret."""
-        answer = yield from self._api.ask(method, path, terms, body)
-        if answer.ok or is_absent(answer) or is_deleted(answer):
-            return answer
-        raise translate(answer)
+        response = yield from self._api.ask(method, path, terms, body)
+        if response.ok or is_absent(response) or is_deleted(response):
+            return response
+        raise translate(response)
 
 
 def _format_revision(secret: Mapping[str, Any]) -> str:

@@ -21,14 +21,14 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     return RestResponse.parse(status, raw, _read_error_code)
 
 
-def is_absent(found: RestResponse) -> bool:
+def is_absent(response: RestResponse) -> bool:
     """Whether there is no such secret, or it is disabled."""
-    return found.status == 404 or found.kind == "SecretDisabled"
+    return response.status == 404 or response.kind == "SecretDisabled"
 
 
-def is_deleted(found: RestResponse) -> bool:
+def is_deleted(response: RestResponse) -> bool:
     """Whether the name is taken by a secret that can be recovered, or that is just being recovered or deleted."""
-    return found.status == 409
+    return response.status == 409
 
 
 def _read_error_code(error: Mapping[str, Any]) -> object:

@@ -85,23 +85,23 @@ def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
         ArgumentValueError: it has no command that reads an entry, or a key or value that is not valid.
     """
 
-    def wrong(what: str, hint: str) -> ArgumentValueError:
-        return ArgumentValueError(f"{where}: [{name}] {what}", hint=hint)
+    def make_error(problem: str, hint: str) -> ArgumentValueError:
+        return ArgumentValueError(f"{where}: [{name}] {problem}", hint=hint)
 
     if not _NAME.fullmatch(name):
         raise ArgumentValueError(
             f"{where}: invalid store name", hint="use only lower-case letters, digits and dashes in table names"
         )
     if not isinstance(table, Mapping) or "get" not in table:
-        raise wrong("is missing the `get` command", 'add one, for example: get = ["pass", "show", "{entry}"]')
+        raise make_error("is missing the `get` command", 'add one, for example: get = ["pass", "show", "{entry}"]')
     for key, value in table.items():
         if key not in _KEYS:
-            raise wrong(f"has an unknown key: {key}", f"valid keys: {', '.join(_KEYS)}")
+            raise make_error(f"has an unknown key: {key}", f"valid keys: {', '.join(_KEYS)}")
         if key in _TEXTS:
             if not isinstance(value, str) or not value:
-                raise wrong(f"{key} must be a non-empty string", f'for example: {key} = "…"')
+                raise make_error(f"{key} must be a non-empty string", f'for example: {key} = "…"')
         elif not isinstance(value, list) or not value or not all(isinstance(word, str) and word for word in value):
-            raise wrong(
+            raise make_error(
                 f"{key} must be an array of non-empty strings",
                 "list the executable first, then each argument; the command is not run through a shell",
             )
@@ -113,7 +113,7 @@ def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
             or text.count("{service}") != entry.count("{service}")
             or "{service}{name}" in text
         ):
-            raise wrong(f"{key} must contain {{name}} exactly once", 'for example: entry = "{service}/{name}"')
+            raise make_error(f"{key} must contain {{name}} exactly once", 'for example: entry = "{service}/{name}"')
     return StoreCommands(
         table["get"], table.get("set"), table.get("delete"), table.get("list"), table.get("missing"), entry, line
     )

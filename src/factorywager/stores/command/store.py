@@ -39,8 +39,8 @@ class CommandStore:
         if entry is None:
             return None
         done = yield from self._run(self._commands.argv(self._commands.get, ref, entry), terms)
-        drawn = None if done is None else _is_folder_tree(done.output, entry)
-        if drawn is not None and not (yield from self._is_listed(ref, terms, unless=not drawn)):
+        is_tree = None if done is None else _is_folder_tree(done.output, entry)
+        if is_tree is not None and not (yield from self._is_listed(ref, terms, unless=not is_tree)):
             return None  # `pass show` prints what is in a folder
         # strip the trailing newline, which programs print and `set` also writes
         return None if done is None else Secret(done.output[slice(*find_value_span(done.output, len(done.output)))])
@@ -48,8 +48,8 @@ class CommandStore:
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         argv = self._build_write_command("set", self._commands.set, ref)
         with value.bytes as view:
-            given = add_line_ending(bytes(view))
-        if (yield from self._run(argv, terms, given)) is None:
+            stdin = add_line_ending(bytes(view))
+        if (yield from self._run(argv, terms, stdin)) is None:
             raise PlatformError(
                 "the store's `set` command reported that the secret was not found", hint=_RUN_MANUALLY_HINT
             )

@@ -28,8 +28,8 @@ class ConjurToken(NamedTuple):
     url: str
 
     def headers(self, action: str, body: bytes | None) -> Mapping[str, str]:
-        kind = {} if body is None else {"Content-Type": "application/octet-stream"}
-        return {"Authorization": f'Token token="{self.token}"', **kind}
+        content_type = {} if body is None else {"Content-Type": "application/octet-stream"}
+        return {"Authorization": f'Token token="{self.token}"', **content_type}
 
 
 class ConjurIdentity:
@@ -41,8 +41,8 @@ class ConjurIdentity:
     """
 
     def __init__(self) -> None:
-        named = os.environ.get("CONJUR_CERT_FILE") or os.environ.get("CONJUR_SSL_CERTIFICATE")
-        self.client = HttpClient(authorities=named or None)
+        authorities = os.environ.get("CONJUR_CERT_FILE") or os.environ.get("CONJUR_SSL_CERTIFICATE")
+        self.client = HttpClient(authorities=authorities or None)
         self._throttle = Throttle()
         self._cached_login = CachedLogin("the Conjur login", _LOGIN_TTL, self._log_in)
 
@@ -80,16 +80,16 @@ class ConjurIdentity:
         path = f"{url}/authn/{self.account()}/{quote(login, safe='')}/authenticate"
 
         def request() -> HttpRequest:
-            kind = {"Content-Type": "text/plain"}
-            return HttpRequest(self.client, "POST", path, terms.deadline, headers=kind, body=key.encode())
+            headers = {"Content-Type": "text/plain"}
+            return HttpRequest(self.client, "POST", path, terms.deadline, headers=headers, body=key.encode())
 
-        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
-        if not answer.ok:
+        response = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
+        if not response.ok:
             hint = "check CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
             raise AuthenticationError(
-                "Conjur rejected your credentials", hint=hint, store=STORE, native=answer.rejection
+                "Conjur rejected your credentials", hint=hint, store=STORE, native=response.rejection
             )
-        return ConjurToken(base64.b64encode(answer.body[RAW]).decode(), url)
+        return ConjurToken(base64.b64encode(response.body[RAW]).decode(), url)
 
 
 def _require_variable(variable: str) -> str:

@@ -45,9 +45,9 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         variable = encode_variable_id(ref)
         if variable is None:
             return None
-        answer = yield from self._ask("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
-        if answer.ok:
-            return Secret(answer.body[RAW])
+        response = yield from self._ask("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
+        if response.ok:
+            return Secret(response.body[RAW])
         yield from self._describe(variable, terms)
         return None
 
@@ -58,10 +58,10 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
                 "Conjur names cannot contain a slash", hint="use the part before the last slash as the service"
             )
         with value.bytes as view:
-            given = bytes(view)
-        answer = yield from self._ask("POST", "secrets", f"/{quote(variable, safe='')}", terms, given)
-        if not answer.ok:
-            raise translate(answer)
+            body = bytes(view)
+        response = yield from self._ask("POST", "secrets", f"/{quote(variable, safe='')}", terms, body)
+        if not response.ok:
+            raise translate(response)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Refused, unless there is nothing to delete."""
@@ -77,21 +77,21 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         """Variables that have a value, as far as the login may see them."""
         refs: set[Ref | None] = set()
-        at, size = 0, _PAGE
+        offset, size = 0, _PAGE
         while True:
-            query = f"?limit={size}&offset={at}" if size else ""
-            answer = yield from self._api.ask("GET", f"/resources/{self._identity.account()}/variable{query}", terms)
-            if answer.status == 422 and size == _PAGE:  # the server's limit is lower; use its default
+            query = f"?limit={size}&offset={offset}" if size else ""
+            response = yield from self._api.ask("GET", f"/resources/{self._identity.account()}/variable{query}", terms)
+            if response.status == 422 and size == _PAGE:  # the server's limit is lower; use its default
                 size = 0
                 continue
-            if not answer.ok:
-                raise translate(answer)
-            page = _parse_document(answer, builtins.list)
+            if not response.ok:
+                raise translate(response)
+            page = _parse_document(response, builtins.list)
             size = size or len(page)
             if not page:  # a server may give fewer than it was asked for
                 return self._infos(refs, service)
             refs.update(decode_ref(each["id"].split(":", 2)[2]) for each in page if each.get("secrets"))
-            at += len(page)
+            offset += len(page)
 
     # --- history ------------------------------------------------------------------------------
 
@@ -115,24 +115,24 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         Raises:
             AccessDeniedError: it is not declared, or the login may not see it.
         """
-        answer = yield from self._ask("GET", "resources", f"/{quote(variable, safe='')}", terms)
-        if not answer.ok:
-            raise translate(answer)
-        found: dict[str, Any] = _parse_document(answer, dict)
+        response = yield from self._ask("GET", "resources", f"/{quote(variable, safe='')}", terms)
+        if not response.ok:
+            raise translate(response)
+        found: dict[str, Any] = _parse_document(response, dict)
         return found
 
     def _ask(self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found", which may also mean "not visible"."""
         path = f"/{kind}/{self._identity.account()}/variable{rest}"
-        answer = yield from self._api.ask(method, path, terms, body)
-        if answer.ok or is_absent_or_hidden(answer):
-            return answer
-        raise translate(answer)
+        response = yield from self._api.ask(method, path, terms, body)
+        if response.ok or is_absent_or_hidden(response):
+            return response
+        raise translate(response)
 
 
-def _parse_document(answer: RestResponse, kind: type) -> Any:
+def _parse_document(response: RestResponse, kind: type) -> Any:
     try:
-        found = json.loads(answer.body[RAW])
+        found = json.loads(response.body[RAW])
     except ValueError:
         found = None
     if not isinstance(found, kind):

@@ -16,13 +16,13 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """The answer; a 404 that is not Conjur's own, but a proxy's, counts as a bad request."""
     if status < 400:
         return RestResponse(status, "", {RAW: bytes(raw)})
-    found = RestResponse.parse(status, raw, lambda error: error.get("code"))
-    return found._replace(status=400) if status == 404 and found.kind == "NotJson" else found
+    response = RestResponse.parse(status, raw, lambda error: error.get("code"))
+    return response._replace(status=400) if status == 404 and response.kind == "NotJson" else response
 
 
-def is_absent_or_hidden(found: RestResponse) -> bool:
+def is_absent_or_hidden(response: RestResponse) -> bool:
     """Whether there is no such variable, or no value in it, or the login may not see it: Conjur does not tell which."""
-    return found.status == 404
+    return response.status == 404
 
 
 translate: Final = ServiceErrors(

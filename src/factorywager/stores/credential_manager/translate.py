@@ -121,15 +121,15 @@ CODES: Final = frozenset(_ERROR_SPECS)
 
 def translate(code: int) -> StoreError:
     """The error for a code of ``GetLastError``; every code has one."""
-    meaning = _ERROR_SPECS.get(code)
-    if meaning is None:
+    spec = _ERROR_SPECS.get(code)
+    if spec is None:
         return PlatformError(
             "Windows Credential Manager reported an error",
             hint=f"run `net helpmsg {code}` for details",
             store=STORE,
             native=code,
         )
-    error = meaning.kind(meaning.message, hint=meaning.hint, store=STORE, native=code)
-    if meaning is _STOPPED and isinstance(error, UnavailableError):
+    error = spec.kind(spec.message, hint=spec.hint, store=STORE, native=code)
+    if spec is _STOPPED and isinstance(error, UnavailableError):
         error.absent = False  # it is there, and may hold the user's entries
     return error

@@ -21,11 +21,11 @@ class DopplerIdentity:
     """Reads the token, project and config for each request.
 
     Args:
-        place: ``PROJECT/CONFIG``; if empty, the environment or the token selects them.
+        address: ``PROJECT/CONFIG``; if empty, the environment or the token selects them.
     """
 
-    def __init__(self, place: str) -> None:
-        self._address = place
+    def __init__(self, address: str) -> None:
+        self._address = address
         self.client = HttpClient()
 
     def forget(self) -> None:

@@ -28,7 +28,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
     """Secrets of one config.
 
     Args:
-        place: the part after ``doppler://`` in the store's name; empty for the config that the environment names.
+        address: the part after ``doppler://`` in the store's name; empty for the config that the environment names.
 
     .. versionadded:: 1.4
     """
@@ -36,8 +36,8 @@ class DopplerStore(RestStore, BatchWriteMixin):
     name = STORE
     text_only: Literal[True] = True
 
-    def __init__(self, place: str = "") -> None:
-        self._identity = DopplerIdentity(place)
+    def __init__(self, address: str = "") -> None:
+        self._identity = DopplerIdentity(address)
         self._api = RestClient(self._identity, parse_response, translate)
 
     # --- one entry ----------------------------------------------------------------------------
@@ -69,9 +69,9 @@ class DopplerStore(RestStore, BatchWriteMixin):
 
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]:
         written = {encode_secret_name(ref): _encode_value(value) for ref, value in values.items()}
-        shown = yield from self._change(written, terms)
-        now = {secret: raw for secret, entry in shown.items() if isinstance(raw := entry.get("raw"), str)}
-        return find_ignored_writes({encode_secret_name(ref): ref for ref in values}, written, now, "Doppler")
+        config_secrets = yield from self._change(written, terms)
+        current = {secret: raw for secret, entry in config_secrets.items() if isinstance(raw := entry.get("raw"), str)}
+        return find_ignored_writes({encode_secret_name(ref): ref for ref in values}, written, current, "Doppler")
 
     def remove(self, refs: Sequence[Ref], terms: Terms) -> Flow[builtins.set[str]]:
         existing = {encode_secret_name(ref) for ref in refs}.intersection((yield from self._names(terms)))
@@ -102,14 +102,14 @@ class DopplerStore(RestStore, BatchWriteMixin):
             change["originalValue"] = before["raw"]
         if text is None:
             change["shouldDelete"] = True
-        answer = yield from self._api.ask("POST", self._path("/secrets"), terms, {"change_requests": [change]})
-        now = (yield from self._values(terms, {"secrets": secret})).get(secret)
-        state = yield from self._compute_revision(now, terms)
-        if (None if state is None else (now or {}).get("raw")) == text:  # also after an answer that got lost
+        response = yield from self._api.ask("POST", self._path("/secrets"), terms, {"change_requests": [change]})
+        current = (yield from self._values(terms, {"secrets": secret})).get(secret)
+        state = yield from self._compute_revision(current, terms)
+        if (None if state is None else (current or {}).get("raw")) == text:  # also after an answer that got lost
             return state
-        if answer.ok or state != revision:
+        if response.ok or state != revision:
             raise revised(STORE, ref)
-        raise translate(answer)
+        raise translate(response)
 
     def _compute_revision(self, entry: Mapping[str, Any] | None, terms: Terms) -> Flow[str | None]:
         """A text that identifies a secret's value, which cannot be guessed without the token."""
@@ -121,17 +121,17 @@ class DopplerStore(RestStore, BatchWriteMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _names(self, terms: Terms) -> Flow[builtins.list[str]]:
-        answer = yield from self._ask("GET", "/secrets/names", terms, _STATIC)
-        return answer.body.get("names") or []
+        response = yield from self._ask("GET", "/secrets/names", terms, _STATIC)
+        return response.body.get("names") or []
 
-    def _values(self, terms: Terms, which: Mapping[str, str] | None = None) -> Flow[dict[str, dict[str, Any]]]:
-        answer = yield from self._ask("GET", "/secrets", terms, {**_STATIC, **(which or {})})
-        return answer.body.get("secrets") or {}
+    def _values(self, terms: Terms, query: Mapping[str, str] | None = None) -> Flow[dict[str, dict[str, Any]]]:
+        response = yield from self._ask("GET", "/secrets", terms, {**_STATIC, **(query or {})})
+        return response.body.get("secrets") or {}
 
     def _change(self, secrets: Mapping[str, str | None], terms: Terms) -> Flow[Mapping[str, Mapping[str, Any]]]:
         """Change secrets, of which ``None`` deletes one; returns the contents of the config after that."""
-        answer = yield from self._ask("POST", "/secrets", terms, body={"secrets": secrets})
-        return answer.body.get("secrets") or {}
+        response = yield from self._ask("POST", "/secrets", terms, body={"secrets": secrets})
+        return response.body.get("secrets") or {}
 
     def _ask(
         self,
@@ -141,10 +141,10 @@ class DopplerStore(RestStore, BatchWriteMixin):
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
     ) -> Flow[RestResponse]:
-        answer = yield from self._api.ask(method, self._path(path, query), terms, body)
-        if not answer.ok:
-            raise translate(answer)
-        return answer
+        response = yield from self._api.ask(method, self._path(path, query), terms, body)
+        if not response.ok:
+            raise translate(response)
+        return response
 
     def _path(self, path: str, query: Mapping[str, str] | None = None) -> str:
         return f"{path}?{urlencode({**self._identity.config(), **(query or {})})}"

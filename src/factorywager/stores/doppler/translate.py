@@ -14,8 +14,8 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """Parse a response. Errors that Doppler itself reports are not retried, as in its CLI (``IsRetry`` in
     ``pkg/http``).
     """
-    found = RestResponse.parse(status, raw)
-    return found._replace(final=status >= 500 and bool(raw) and found.kind != "NotJson")
+    response = RestResponse.parse(status, raw)
+    return response._replace(final=status >= 500 and bool(raw) and response.kind != "NotJson")
 
 
 translate: Final = ServiceErrors(

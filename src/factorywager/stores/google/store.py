@@ -70,12 +70,12 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     def _read(self, ref: Ref, version: str, terms: Terms) -> Flow[Secret | None]:
         if len(encode_secret_name(ref)) > MAX_NAME_LENGTH:
             return None
-        answer = yield from self._access(ref, version, terms)
+        response = yield from self._access(ref, version, terms)
         if version == "latest":
-            answer = (yield from self._find_newer_version(ref, answer, terms)) or answer
-        if is_absent(answer):
+            response = (yield from self._find_newer_version(ref, response, terms)) or response
+        if is_absent(response):
             return None
-        data = (answer.body.get("payload") or {}).get("data")
+        data = (response.body.get("payload") or {}).get("data")
         if not isinstance(data, str):
             raise CorruptError("the server's response contains no value", store=STORE)
         return Secret(base64.b64decode(data))
@@ -89,26 +89,26 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         for _ in range(_MAX_ATTEMPTS):  # others may delete it meanwhile
             if (yield from self._add_version(ref, payload, terms)).ok:
                 return
-            answer = yield from self._create_secret(secret, terms)
-        raise translate(answer)
+            response = yield from self._create_secret(secret, terms)
+        raise translate(response)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         """Whoever creates the secret also adds its value. If no value appears soon, that process is assumed to have
         died, and this one adds its own.
         """
         secret, payload = _require_name(ref), _build_payload(value)
-        made = (yield from self._create_secret(secret, terms)).ok
-        turn = 0
-        while not made and turn < _MAX_ATTEMPTS:
+        created = (yield from self._create_secret(secret, terms)).ok
+        attempt = 0
+        while not created and attempt < _MAX_ATTEMPTS:
             yield from back_off(
-                turn, terms.deadline, "another process created this secret but has not added a value yet; try again"
+                attempt, terms.deadline, "another process created this secret but has not added a value yet; try again"
             )
             if (yield from self._read_revision(ref, terms)) is not None:
                 return False
-            turn += 1
-        answer = yield from self._add_version(ref, payload, terms)
-        if not answer.ok:
-            raise translate(answer)
+            attempt += 1
+        response = yield from self._add_version(ref, payload, terms)
+        if not response.ok:
+            raise translate(response)
         return True
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -122,16 +122,16 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        beginning = "" if service is None else encode_prefix(service)
-        query = f"/secrets?pageSize={_PAGE}" + (f"&filter={quote(f'name:{beginning}')}" if beginning else "")
+        prefix = "" if service is None else encode_prefix(service)
+        query = f"/secrets?pageSize={_PAGE}" + (f"&filter={quote(f'name:{prefix}')}" if prefix else "")
         found: set[Ref] = set()
-        more = ""
+        page_token = ""
         while True:
-            answer = yield from self._ask("GET", f"{query}&pageToken={quote(more, safe='')}", terms)
-            refs = [decode_ref(entry["name"].rpartition("/")[2]) for entry in answer.body.get("secrets") or ()]
+            response = yield from self._ask("GET", f"{query}&pageToken={quote(page_token, safe='')}", terms)
+            refs = [decode_ref(entry["name"].rpartition("/")[2]) for entry in response.body.get("secrets") or ()]
             found.update(ref for ref in refs if ref is not None and service in (None, ref.service))
-            more = answer.body.get("nextPageToken") or ""
-            if not more:
+            page_token = response.body.get("nextPageToken") or ""
+            if not page_token:
                 break
         for ref in self._latest.list_missing(service, found):
             if (yield from self._read_revision(ref, terms)) is not None:
@@ -144,12 +144,12 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         """The enabled versions; none of them is the current one if the last has been disabled or destroyed."""
         secret = encode_secret_name(ref)
         found: dict[int, Mapping[str, Any]] = {}
-        more: str | None = "" if len(secret) <= MAX_NAME_LENGTH else None
-        while more is not None:
-            path = f"/secrets/{secret}/versions?pageSize={_PAGE}&pageToken={quote(more, safe='')}"
+        page_token: str | None = "" if len(secret) <= MAX_NAME_LENGTH else None
+        while page_token is not None:
+            path = f"/secrets/{secret}/versions?pageSize={_PAGE}&pageToken={quote(page_token, safe='')}"
             body = (yield from self._ask("GET", path, terms)).body
             found.update((int(entry["name"].rpartition("/")[2]), entry) for entry in body.get("versions") or ())
-            more = body.get("nextPageToken") or None
+            page_token = body.get("nextPageToken") or None
         last = max(found, default=0)
         return [
             Version(number, datetime.fromisoformat(entry["createTime"]).astimezone(UTC), number == last)
@@ -171,10 +171,10 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """See `remote.LooksUpRevision`."""
-        number, _, made = (since or "").partition("@")
+        number, _, created = (since or "").partition("@")
         known = self._latest.get(ref)
         if number.isdecimal() and (known is None or known.number < int(number)):
-            self._latest.record(ref, _SecretVersion(int(number), made))
+            self._latest.record(ref, _SecretVersion(int(number), created))
         return (yield from self._read_revision(ref, terms))
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
@@ -199,24 +199,24 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
         """Existing secrets only: a different service knows who may create new ones."""
-        right = f"secretmanager.{'secrets.delete' if deletes else 'versions.add'}"
+        permission = f"secretmanager.{'secrets.delete' if deletes else 'versions.add'}"
 
         def is_refused(name: str) -> Flow[bool]:
             path = f"/secrets/{_require_name(Ref(service, name))}:testIamPermissions"
-            answer = yield from self._ask("POST", path, terms, {"permissions": [right]})
-            return answer.ok and right not in answer.body.get("permissions", ())
+            response = yield from self._ask("POST", path, terms, {"permissions": [permission]})
+            return response.ok and permission not in response.body.get("permissions", ())
 
         found = yield from map_names(names, is_refused, terms, reads=True)
         return {name for name, refused in found.items() if refused}
 
     def _read_revision(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """A text that identifies the last version; ``None`` if there is none that can be read."""
-        answer = yield from self._ask("GET", f"/secrets/{_require_name(ref)}/versions/latest", terms)
-        if (yield from self._find_newer_version(ref, answer, terms)) is not None and (
+        response = yield from self._ask("GET", f"/secrets/{_require_name(ref)}/versions/latest", terms)
+        if (yield from self._find_newer_version(ref, response, terms)) is not None and (
             written := self._latest.get(ref)
         ) is not None:
             return written.state
-        return _parse_version(answer).state if answer.body.get("state") == "ENABLED" else None
+        return _parse_version(response).state if response.body.get("state") == "ENABLED" else None
 
     # --- the service --------------------------------------------------------------------------
 
@@ -233,9 +233,9 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             return (yield from self._scan_versions(ref, terms))
         if written is None or (latest.ok and _parse_version(latest).number >= written.number):
             return None
-        answer = yield from self._access(ref, str(written.number), terms)
-        if answer.ok:
-            return answer
+        response = yield from self._access(ref, str(written.number), terms)
+        if response.ok:
+            return response
         self._latest.forget(ref)  # the secret was deleted, or this version disabled
         return None
 
@@ -243,18 +243,18 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         """Read versions 1, 2, … until one is missing, and return the last; ``None`` if there are none."""
         found = None
         number = 1
-        while (answer := (yield from self._access(ref, str(number), terms))).ok:
-            found = answer
+        while (response := (yield from self._access(ref, str(number), terms))).ok:
+            found = response
             self._latest.record(ref, _SecretVersion(number, ""))
             number += 1
         return found
 
     def _add_version(self, ref: Ref, payload: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Add a version. The response is not ``ok`` if the secret does not exist."""
-        answer = yield from self._ask("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
-        if answer.ok:
-            self._latest.record(ref, _parse_version(answer))
-        return answer
+        response = yield from self._ask("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
+        if response.ok:
+            self._latest.record(ref, _parse_version(response))
+        return response
 
     def _create_secret(self, secret: str, terms: Terms) -> Flow[RestResponse]:
         """Create a secret without a value. The response is not ``ok`` if it already exists.
@@ -262,28 +262,30 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         Raises:
             AccessDeniedError: an organization policy restricts the locations (``constraints/gcp.resourceLocations``).
         """
-        answer = yield from self._ask("POST", f"/secrets?secretId={secret}", terms, {"replication": {"automatic": {}}})
-        if answer.kind == "FAILED_PRECONDITION":
+        response = yield from self._ask(
+            "POST", f"/secrets?secretId={secret}", terms, {"replication": {"automatic": {}}}
+        )
+        if response.kind == "FAILED_PRECONDITION":
             raise AccessDeniedError(
                 "an organization policy forbids creating secrets with automatic replication",
                 hint=f"create the secret in an allowed region with `gcloud secrets create {secret} "
                 f"--replication-policy=user-managed --locations=REGION`, then try again",
                 store=STORE,
             )
-        return answer
+        return response
 
     def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
-        answer = yield from self._api.ask(method, path, terms, body)
-        if answer.ok or is_absent(answer) or answer.kind == "ALREADY_EXISTS":
-            return answer
-        raise translate(answer)
+        response = yield from self._api.ask(method, path, terms, body)
+        if response.ok or is_absent(response) or response.kind == "ALREADY_EXISTS":
+            return response
+        raise translate(response)
 
 
-def _parse_version(answer: RestResponse) -> _SecretVersion:
+def _parse_version(response: RestResponse) -> _SecretVersion:
     """The version that an answer is about; 0 if it names none."""
-    number = str(answer.body.get("name")).rpartition("/")[2]
-    return _SecretVersion(int(number) if number.isdecimal() else 0, str(answer.body.get("createTime")))
+    number = str(response.body.get("name")).rpartition("/")[2]
+    return _SecretVersion(int(number) if number.isdecimal() else 0, str(response.body.get("createTime")))
 
 
 def _check_length(value: Secret) -> None:

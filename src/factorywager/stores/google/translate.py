@@ -20,9 +20,9 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     return RestResponse.parse(status, raw, lambda error: error.get("status"))
 
 
-def is_absent(found: RestResponse) -> bool:
+def is_absent(response: RestResponse) -> bool:
     """Whether there is no such secret, or its last version has been disabled or destroyed."""
-    return found.kind in ("NOT_FOUND", "FAILED_PRECONDITION")
+    return response.kind in ("NOT_FOUND", "FAILED_PRECONDITION")
 
 
 translate: Final = ServiceErrors(

@@ -50,11 +50,9 @@ class GoogleAuthTransport(Request):
         timeout: float | None = None,
         **_: Any,
     ) -> _AuthResponse:
-        given = body.encode() if isinstance(body, str) else body
+        data = body.encode() if isinstance(body, str) else body
         deadline = Deadline(timeout or _TIMEOUT)
         try:
-            return _AuthResponse(
-                HttpRequest(self._client, method, url, deadline, headers=headers, body=given).perform()
-            )
+            return _AuthResponse(HttpRequest(self._client, method, url, deadline, headers=headers, body=data).perform())
         except FactoryWagerError as error:
             raise TransportError(error.message) from None  # type: ignore[no-untyped-call]

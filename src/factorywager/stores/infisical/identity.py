@@ -24,15 +24,15 @@ class InfisicalIdentity:
     """Finds the server and the folder, and caches the access token.
 
     Args:
-        place: ``PROJECT/ENVIRONMENT/FOLDER…``. The defaults are the project from the environment, ``dev`` and the
+        address: ``PROJECT/ENVIRONMENT/FOLDER…``. The defaults are the project from the environment, ``dev`` and the
             root folder.
 
     Attributes:
         client: the HTTP client.
     """
 
-    def __init__(self, place: str) -> None:
-        self._address = place
+    def __init__(self, address: str) -> None:
+        self._address = address
         self._cached_login = CachedLogin("the Infisical login", _LOGIN_TTL, self._log_in)
         self.client = HttpClient()
         self._throttle = Throttle()
@@ -88,14 +88,14 @@ class InfisicalIdentity:
 
         def request() -> HttpRequest:
             path = f"{url}/api/v1/auth/universal-auth/login"
-            kind = {"Content-Type": "application/json"}
-            return HttpRequest(self.client, "POST", path, terms.deadline, headers=kind, body=body)
+            headers = {"Content-Type": "application/json"}
+            return HttpRequest(self.client, "POST", path, terms.deadline, headers=headers, body=body)
 
-        answer = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
-        found = answer.body.get("accessToken")
+        response = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
+        found = response.body.get("accessToken")
         if not isinstance(found, str):
             raise _make_login_error(
-                "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", answer.rejection
+                "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", response.rejection
             )
         return found
 

@@ -35,7 +35,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
     """Secrets of one folder.
 
     Args:
-        place: the part after ``infisical://`` in the store's name; empty for the project that the environment names.
+        address: the part after ``infisical://`` in the store's name; empty for the project that the environment names.
 
     .. versionadded:: 1.4
     """
@@ -43,8 +43,8 @@ class InfisicalStore(RestStore, BatchWriteMixin):
     name = STORE
     text_only: Literal[True] = True
 
-    def __init__(self, place: str = "") -> None:
-        self._identity = InfisicalIdentity(place)
+    def __init__(self, address: str = "") -> None:
+        self._identity = InfisicalIdentity(address)
         self._api = RestClient(self._identity, parse_response, translate)
         self._has_version_4 = True
 
@@ -77,14 +77,14 @@ class InfisicalStore(RestStore, BatchWriteMixin):
                 names = [info.name for info in (yield from self.list(service, terms))]
         found: PartialValues[Secret] = PartialValues()
 
-        def one(name: str) -> Flow[Secret | None]:
+        def read_one(name: str) -> Flow[Secret | None]:
             try:
                 return (yield from self.get(Ref(service, name), terms))
             except AccessDeniedError as error:
                 found.unreadable[name] = error
                 return None
 
-        values = yield from map_names(names, one, terms, reads=True)
+        values = yield from map_names(names, read_one, terms, reads=True)
         found.update((name, value) for name, value in values.items() if value is not None)
         return found
 
@@ -119,15 +119,15 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         for text in written.values():
             _check_round_trip(text, existing)
         changes = [{"secretKey": secret, "secretValue": text} for secret, text in written.items()]
-        answer = yield from self._change("PATCH", {"mode": "upsert", "secrets": changes}, terms)
-        if not answer.ok:
-            raise translate(answer)
-        now = {
+        response = yield from self._change("PATCH", {"mode": "upsert", "secrets": changes}, terms)
+        if not response.ok:
+            raise translate(response)
+        current = {
             entry["secretKey"]: entry["secretValue"]
-            for entry in answer.body.get("secrets") or ()
+            for entry in response.body.get("secrets") or ()
             if not entry.get("secretValueHidden") and isinstance(entry.get("secretValue"), str)
         }
-        return find_ignored_writes({encode_secret_name(ref): ref for ref in values}, written, now, "Infisical")
+        return find_ignored_writes({encode_secret_name(ref): ref for ref in values}, written, current, "Infisical")
 
     def remove(self, refs: Sequence[Ref], terms: Terms) -> Flow[builtins.set[str]]:
         existing = {encode_secret_name(ref) for ref in refs}.intersection(
@@ -135,10 +135,10 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         )
         if existing:
             changes = [{"secretKey": secret, "type": "shared"} for secret in sorted(existing)]
-            answer = yield from self._change("DELETE", {"secrets": changes}, terms)
+            response = yield from self._change("DELETE", {"secrets": changes}, terms)
             # If an answer gets lost, the same request is refused the second time.
-            if not answer.ok and existing.intersection((yield from self._entries(_NAMES_ONLY, terms))):
-                raise translate(answer)
+            if not response.ok and existing.intersection((yield from self._entries(_NAMES_ONLY, terms))):
+                raise translate(response)
         return existing
 
     # --- changes from a known state -----------------------------------------------------------
@@ -176,42 +176,42 @@ class InfisicalStore(RestStore, BatchWriteMixin):
     def _entries(self, query: Mapping[str, str], terms: Terms) -> Flow[dict[str, dict[str, Any]]]:
         """The secrets of the folder itself, without those of imported folders or folders below, and without personal
         values."""
-        answer = yield from self._read("", query, terms)
-        if not answer.ok:
-            raise translate(answer)
-        found = answer.body.get("secrets") or ()
+        response = yield from self._read("", query, terms)
+        if not response.ok:
+            raise translate(response)
+        found = response.body.get("secrets") or ()
         return {entry["secretKey"]: entry for entry in found if entry.get("type") != "personal"}
 
     def _entry(self, secret: str, query: Mapping[str, str], terms: Terms) -> Flow[dict[str, Any] | None]:
-        answer = yield from self._read(f"/{secret}", query, terms)
-        if answer.status == 404:
+        response = yield from self._read(f"/{secret}", query, terms)
+        if response.status == 404:
             return None
-        if answer.status == 403 and query is not _NAMES_ONLY:
+        if response.status == 403 and query is not _NAMES_ONLY:
             yield from self._entry(secret, _NAMES_ONLY, terms)  # succeeds if only the value is hidden
             raise make_hidden_value_error()
-        if not answer.ok:
-            raise translate(answer)
-        return answer.body.get("secret") or {}
+        if not response.ok:
+            raise translate(response)
+        return response.body.get("secret") or {}
 
     def _read(self, path: str, query: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
         return self._ask("GET", path, {"includeImports": "false", **query}, terms)
 
-    def _change(self, method: str, what: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        answer = yield from self._ask(method, "/batch", what, terms)
-        if "approval" in answer.body:
+    def _change(self, method: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+        response = yield from self._ask(method, "/batch", params, terms)
+        if "approval" in response.body:
             raise AccessDeniedError(
                 "the change requires approval and has not been applied yet",
                 hint="approve the change request in Infisical",
                 store=STORE,
             )
-        return answer
+        return response
 
-    def _ask(self, method: str, path: str, what: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        parameters = {**self._identity.folder(), **what}
+    def _ask(self, method: str, path: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+        parameters = {**self._identity.folder(), **params}
         if self._has_version_4:
-            answer = yield from self._send(method, f"/v4/secrets{path}", parameters, terms)
-            if answer.kind != NO_ROUTE:
-                return answer
+            response = yield from self._send(method, f"/v4/secrets{path}", parameters, terms)
+            if response.kind != NO_ROUTE:
+                return response
             self._has_version_4 = False
         path = f"{path}/raw" if path == "/batch" else f"/raw{path}"
         parameters = {_V3_PARAMETER_NAMES.get(name, name): value for name, value in parameters.items()}

@@ -15,8 +15,8 @@ _NO_ROUTE: Final = re.compile(rb'"message" *: *"Route ')  # Fastify's text
 
 
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
-    answer = RestResponse.parse(status, raw)
-    return answer._replace(kind=NO_ROUTE) if status == 404 and _NO_ROUTE.search(raw) else answer
+    response = RestResponse.parse(status, raw)
+    return response._replace(kind=NO_ROUTE) if status == 404 and _NO_ROUTE.search(raw) else response
 
 
 def make_hidden_value_error() -> AccessDeniedError:

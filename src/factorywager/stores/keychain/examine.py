@@ -77,16 +77,16 @@ def read_signature(frameworks: Frameworks) -> ProgramSignature:
     with ReleasePool(frameworks) as pool:
         code, information = c_void_p(), c_void_p()
         check_status(frameworks.sec.SecCodeCopySelf(0, byref(code)))
-        own = pool.own(code.value)
-        check_status(frameworks.sec.SecCodeCopySigningInformation(own, _SIGNING_INFORMATION, byref(information)))
-        known = pool.own(information.value)
+        own_code = pool.own(code.value)
+        check_status(frameworks.sec.SecCodeCopySigningInformation(own_code, _SIGNING_INFORMATION, byref(information)))
+        signing_info = pool.own(information.value)
 
         def text(name: str) -> str | None:
-            found = cf.CFDictionaryGetValue(known, constant(name))
+            found = cf.CFDictionaryGetValue(signing_info, constant(name))
             return pool.read_text(found) if pool.is_a(found, "CFString") else None
 
         flags = c_int64()
-        number = cf.CFDictionaryGetValue(known, constant("kSecCodeInfoFlags"))
+        number = cf.CFDictionaryGetValue(signing_info, constant("kSecCodeInfoFlags"))
         if pool.is_a(number, "CFNumber"):
             cf.CFNumberGetValue(number, _SINT64, byref(flags))
         return ProgramSignature(
@@ -94,18 +94,18 @@ def read_signature(frameworks: Frameworks) -> ProgramSignature:
         )
 
 
-def examine(ask: Callable[[Callable[[Frameworks], Diagnosis]], Flow[Diagnosis]]) -> Flow[list[Diagnosis]]:
+def examine(run: Callable[[Callable[[Frameworks], Diagnosis]], Flow[Diagnosis]]) -> Flow[list[Diagnosis]]:
     """Examine the default keychain and this process's signature; reads no entry and shows no dialog.
 
     Args:
-        ask: runs a function with the frameworks.
+        run: runs a function with the frameworks.
     """
     findings: list[Diagnosis] = []
-    for what, look in (("default keychain", _keychain_finding), ("signature", _signature_finding)):
+    for label, check in (("default keychain", _keychain_finding), ("signature", _signature_finding)):
         try:
-            findings.append((yield from ask(look)))
+            findings.append((yield from run(check)))
         except FactoryWagerError as error:
-            findings.append(Diagnosis("problem", what, str(error), error.hint))
+            findings.append(Diagnosis("problem", label, str(error), error.hint))
     return findings
 
 

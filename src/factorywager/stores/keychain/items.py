@@ -177,8 +177,8 @@ class KeychainItems:
         if status in (SUCCESS, unless):
             return status == SUCCESS
         with ReleasePool(self._frameworks) as pool:
-            words = self._frameworks.sec.SecCopyErrorMessageString(status, None)
-            text = pool.read_text(pool.own(words)) if words else ""
+            message = self._frameworks.sec.SecCopyErrorMessageString(status, None)
+            text = pool.read_text(pool.own(message)) if message else ""
         raise translate(status, text, silent=not self._frameworks.interaction.is_allowed())
 
     def _read_infos(self, pool: ReleasePool, array: int) -> Iterator[Info]:
@@ -219,9 +219,9 @@ def _create_unrestricted_access(pool: ReleasePool, frameworks: Frameworks, ref: 
     """
     sec = frameworks.sec
     label = pool.text(str(ref))  # the entry's name in a dialog
-    made = c_void_p()
-    check_status(sec.SecAccessCreate(label, None, byref(made)))
-    access = pool.own(made.value)
+    created = c_void_p()
+    check_status(sec.SecAccessCreate(label, None, byref(created)))
+    access = pool.own(created.value)
     lists = pool.own(sec.SecAccessCopyMatchingACLList(access, frameworks.constant("kSecACLAuthorizationDecrypt")))
     for each in pool.read_array(lists):
         check_status(sec.SecACLSetContents(each, None, label, 0))

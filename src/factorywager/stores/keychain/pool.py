@@ -74,8 +74,8 @@ class ReleasePool:
     def array(self, values: Sequence[int]) -> int:
         """A CFArray, which retains its values."""
         frameworks = self._frameworks
-        held = (c_void_p * len(values))(*values)
-        return self.own(frameworks.cf.CFArrayCreate(None, held, len(held), frameworks.array_callbacks))
+        pointers = (c_void_p * len(values))(*values)
+        return self.own(frameworks.cf.CFArrayCreate(None, pointers, len(pointers), frameworks.array_callbacks))
 
     def data(self, value: Secret) -> int:
         """A CFData with the secret's bytes, zeroed when this pool ends."""
@@ -147,6 +147,6 @@ class ReleasePool:
 
     def read_path(self, keychain: int) -> str:
         """The path of a keychain's file."""
-        room, path = c_uint32(_PATH_MAX), ctypes.create_string_buffer(_PATH_MAX)
-        check_status(self._frameworks.sec.SecKeychainGetPath(keychain, ctypes.byref(room), path))
-        return path.raw[: room.value].decode(errors="replace")
+        size, path = c_uint32(_PATH_MAX), ctypes.create_string_buffer(_PATH_MAX)
+        check_status(self._frameworks.sec.SecKeychainGetPath(keychain, ctypes.byref(size), path))
+        return path.raw[: size.value].decode(errors="replace")

@@ -91,7 +91,7 @@ class KeychainStore:
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
         from .examine import examine
 
-        return examine(lambda look: self._on_frameworks(look, terms))
+        return examine(lambda check: self._on_frameworks(check, terms))
 
     def close(self) -> None:
         """Does nothing: Security's connection belongs to the process."""

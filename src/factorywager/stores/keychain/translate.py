@@ -147,12 +147,12 @@ def translate(status: int, text: str = "", *, silent: bool = False) -> StoreErro
         text: the system's own description, for a status that is not in the table.
         silent: no dialog was allowed.
     """
-    meaning = _WITHOUT_DIALOG if silent and status == _AUTH_FAILED else ERROR_SPECS.get(status)
-    if meaning is None:
-        words = text.rstrip(".")
-        message = (words[:1].lower() + words[1:]) or "the Keychain reported an error"
+    spec = _WITHOUT_DIALOG if silent and status == _AUTH_FAILED else ERROR_SPECS.get(status)
+    if spec is None:
+        description = text.rstrip(".")
+        message = (description[:1].lower() + description[1:]) or "the Keychain reported an error"
         return PlatformError(message, hint="run `fw doctor` to check the store", store=STORE, native=status)
-    error = meaning.error(meaning.message, hint=meaning.hint, store=STORE, native=status)
+    error = spec.error(spec.message, hint=spec.hint, store=STORE, native=status)
     if status in _TEMPORARY_STATUSES and isinstance(error, UnavailableError):
         error.absent = False
     return error

@@ -84,37 +84,37 @@ class Kubectl:
             self._prefix = prefix if self._resolved_context else None
         argv = self._build_command(verb, f"--raw={prefix}{url}", *_FLAGS[verb])
         argv += [] if document is None else ["-f", "-"]
-        given = None if document is None else json.dumps(document).encode()
-        done = yield from run_store_command(argv, terms.deadline, given, here=True, longest=_MAX_OUTPUT_SIZE)
+        stdin = None if document is None else json.dumps(document).encode()
+        done = yield from run_store_command(argv, terms.deadline, stdin, in_cwd=True, max_output=_MAX_OUTPUT_SIZE)
         if done.status and verb == "delete" and "--interactive" in done.errors:  # older versions lack the flag
-            done = yield from run_store_command([*argv, "--interactive=false"], terms.deadline, here=True)
+            done = yield from run_store_command([*argv, "--interactive=false"], terms.deadline, in_cwd=True)
         if done.status:
             return None, parse_failure_reason(done.errors)
         try:
-            answer = json.loads(done.output)
+            response = json.loads(done.output)
         except ValueError:
-            answer = None
-        if not isinstance(answer, dict):
+            response = None
+        if not isinstance(response, dict):
             raise CorruptError("unexpected output from kubectl: expected a Kubernetes object", store=STORE)
-        return answer, None
+        return response, None
 
     def resolve_context(self, terms: Terms) -> Flow[KubeContext]:
         """
         Raises:
             ArgumentValueError: there is no such context.
         """
-        place = yield from self._find_context(terms)
-        if place is None:
+        context = yield from self._find_context(terms)
+        if context is None:
             raise ArgumentValueError(
                 "no cluster is configured for this kubectl context",
                 hint="run `kubectl config get-contexts`, then specify the store as k8s://CONTEXT",
             )
-        return place
+        return context
 
     def _find_context(self, terms: Terms) -> Flow[KubeContext | None]:
         if self._resolved_context is None:
             done = yield from run_store_command(
-                self._build_command("config", "view", "--minify", "-o=json"), terms.deadline, here=True
+                self._build_command("config", "view", "--minify", "-o=json"), terms.deadline, in_cwd=True
             )
             if not done.status:
                 self._resolved_context = _parse_context(json.loads(done.output))
@@ -128,12 +128,12 @@ class Kubectl:
         Rancher and other proxies serve a cluster under a path.  Some versions of kubectl drop it from a raw request
         (1.32 does, 1.34 does not), which then reaches another cluster.  The log of a harmless request tells which.
         """
-        place = yield from self._find_context(terms)
-        prefix = urlsplit(place.server).path.rstrip("/") if place and "://" in place.server else ""
+        context = yield from self._find_context(terms)
+        prefix = urlsplit(context.server).path.rstrip("/") if context and "://" in context.server else ""
         if not prefix:
             return "", ""
         probe = self._build_command("get", "--raw=/version", *_FLAGS["get"], "-v=6")
-        done = yield from run_store_command(probe, terms.deadline, here=True)
+        done = yield from run_store_command(probe, terms.deadline, in_cwd=True)
         logged = _LOGGED_PROBE.search(done.errors)
         if logged is None:
             return None, parse_failure_reason(done.errors)

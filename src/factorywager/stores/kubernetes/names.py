@@ -49,8 +49,8 @@ def decode_name(text: str) -> str | None:
     return found if found and "\0" not in found and _encode_base32(found) == text else None
 
 
-def _encode_name(text: str, usable: re.Pattern[str]) -> str:
-    name = text if usable.fullmatch(text) and not text.startswith(_ENCODED_PREFIX) else _encode_base32(text)
+def _encode_name(text: str, valid_pattern: re.Pattern[str]) -> str:
+    name = text if valid_pattern.fullmatch(text) and not text.startswith(_ENCODED_PREFIX) else _encode_base32(text)
     if len(name) > _MAX_NAME_LENGTH:
         raise ArgumentValueError(
             f"name too long: Kubernetes allows {_MAX_NAME_LENGTH} characters, or fewer if the name has "

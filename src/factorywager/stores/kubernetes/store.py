@@ -91,14 +91,14 @@ class KubernetesStore:
         yield from self.set_many(ref.service, {ref.name: value}, terms, options)
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
-        given = {encode_key(name): _copy_bytes(value) for name, value in values.items()}
-        yield from self._change(service, terms, lambda current: {**current, **given})
+        data = {encode_key(name): _copy_bytes(value) for name, value in values.items()}
+        yield from self._change(service, terms, lambda current: {**current, **data})
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        key, given = encode_key(ref.name), _copy_bytes(value)
+        key, data = encode_key(ref.name), _copy_bytes(value)
         return (
             yield from self._change(
-                ref.service, terms, lambda current: None if key in current else {**current, key: given}
+                ref.service, terms, lambda current: None if key in current else {**current, key: data}
             )
         )
 
@@ -133,54 +133,52 @@ class KubernetesStore:
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         before = yield from self._read(ref.service, terms)
-        key, given = encode_key(ref.name), None if value is None else _copy_bytes(value)
+        key, data = encode_key(ref.name), None if value is None else _copy_bytes(value)
         known = _decode_values(before).get(key)
         if (None if known is None else _compute_revision(before, known)) != revision:
             raise revised(STORE, ref)
 
-        def changed(current: Values) -> Values | None:
-            if current.get(key) == given:  # also after a write whose response was lost
+        def replace(current: Values) -> Values | None:
+            if current.get(key) == data:  # also after a write whose response was lost
                 return None
             if current.get(key) != known:
                 raise revised(STORE, ref)
             others = {name: each for name, each in current.items() if name != key}
-            return others if given is None else {**others, key: given}
+            return others if data is None else {**others, key: data}
 
-        yield from self._change(ref.service, terms, changed)
-        return (
-            None if given is None else _compute_revision(before or (yield from self._read(ref.service, terms)), given)
-        )
+        yield from self._change(ref.service, terms, replace)
+        return None if data is None else _compute_revision(before or (yield from self._read(ref.service, terms)), data)
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
         """Every change of a key is an update of its object."""
         namespace = yield from self._find_namespace(terms)
         wanted = {"namespace": namespace, "verb": "update", "resource": "secrets", "name": encode_object_name(service)}
-        question = {
+        review = {
             "apiVersion": "authorization.k8s.io/v1",
             "kind": "SelfSubjectAccessReview",
             "spec": {"resourceAttributes": wanted},
         }
-        answer, _ = yield from self._cluster.call("create", _REVIEWS, terms, question)
-        return {*names} if (answer or {}).get("status", {}).get("allowed") is False else set()
+        response, _ = yield from self._cluster.call("create", _REVIEWS, terms, review)
+        return {*names} if (response or {}).get("status", {}).get("allowed") is False else set()
 
     # --- the cluster --------------------------------------------------------------------------
 
     def _remove_keys(self, service: str, names: Sequence[str], terms: Terms) -> Flow[bool]:
         keys = {encode_key(name) for name in names}
 
-        def left(current: Values) -> Values | None:
+        def without_keys(current: Values) -> Values | None:
             return {key: value for key, value in current.items() if key not in keys} if keys & current.keys() else None
 
-        return (yield from self._change(service, terms, left))
+        return (yield from self._change(service, terms, without_keys))
 
-    def _change(self, service: str, terms: Terms, make: Callable[[Values], Values | None]) -> Flow[bool]:
+    def _change(self, service: str, terms: Terms, change: Callable[[Values], Values | None]) -> Flow[bool]:
         yield self._lock.acquire(terms.deadline)
         try:
-            return (yield from self._change_with_retries(service, terms, make))
+            return (yield from self._change_with_retries(service, terms, change))
         finally:
             self._lock.release()
 
-    def _change_with_retries(self, service: str, terms: Terms, make: Callable[[Values], Values | None]) -> Flow[bool]:
+    def _change_with_retries(self, service: str, terms: Terms, change: Callable[[Values], Values | None]) -> Flow[bool]:
         """Read, modify and conditionally replace an object. Retries if it changed in between.
 
         Args:
@@ -191,12 +189,12 @@ class KubernetesStore:
         """
         unconfirmed: Values | None = None  # what may have been written without an answer
         reason = ""
-        for turn in range(_MAX_ATTEMPTS):
-            yield from back_off(turn, terms.deadline, "other processes keep changing this Secret; try again")
+        for attempt in range(_MAX_ATTEMPTS):
+            yield from back_off(attempt, terms.deadline, "other processes keep changing this Secret; try again")
             found = yield from self._read(service, terms)
             if unconfirmed is not None and _decode_values(found) == unconfirmed:
                 return True
-            values = make(_decode_values(found))
+            values = change(_decode_values(found))
             if values is None:
                 return False
             data = {key: base64.b64encode(value).decode() for key, value in values.items()}
@@ -233,18 +231,18 @@ class KubernetesStore:
 
     def _list_objects(self, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         found: builtins.list[dict[str, Any]] = []
-        more = ""
+        page_token = ""
         while True:
-            query = f"?fieldSelector=type%3D{_KIND}&limit={PAGE}&continue={quote(more, safe='')}"
+            query = f"?fieldSelector=type%3D{_KIND}&limit={PAGE}&continue={quote(page_token, safe='')}"
             page, reason = yield from self._ask("get", query, terms)
             if reason in ("Expired", "Gone"):  # the list is older than the cluster remembers
-                found, more = [], ""
+                found, page_token = [], ""
                 continue
             if reason is not None or page is None:
                 raise translate(reason or "")
             found += page.get("items") or ()
-            more = (page.get("metadata") or {}).get("continue") or ""
-            if not more:
+            page_token = (page.get("metadata") or {}).get("continue") or ""
+            if not page_token:
                 return found
 
     def _ask(

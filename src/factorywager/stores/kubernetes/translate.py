@@ -51,8 +51,8 @@ def parse_failure_reason(errors: str) -> str:
     """
     if _PLUGIN_FAILED not in errors:
         for line in reversed(errors.splitlines()):
-            if not line.startswith("Warning:") and (answer := _ANSWER.search(line)):
-                return _read_answer(answer, errors[errors.rindex(line) :])
+            if not line.startswith("Warning:") and (match := _ANSWER.search(line)):
+                return _read_answer(match, errors[errors.rindex(line) :])
     if _LOGIN_REJECTED.search(errors):
         return "Unauthorized"
     if _UNREACHABLE.search(errors):
@@ -62,18 +62,18 @@ def parse_failure_reason(errors: str) -> str:
     return "" if _NOT_CONNECTED.search(errors) else "Unknown"
 
 
-def _read_answer(answer: re.Match[str], message: str) -> str:
-    if answer["login"]:
+def _read_answer(match: re.Match[str], message: str) -> str:
+    if match["login"]:
         return "Unauthorized"
     if _ADMISSION.search(message):
         return "AdmissionDenied"
-    if answer["invalid"]:
+    if match["invalid"]:
         return "RequestEntityTooLarge" if "Too long" in message else "Invalid"
-    if answer["reason"] == "Forbidden" and "exceeded quota" in message:
+    if match["reason"] == "Forbidden" and "exceeded quota" in message:
         return "QuotaExceeded"
-    if answer["reason"] == "NotFound" and '" not found' not in message:  # a proxy's 404 says nothing about an object
+    if match["reason"] == "NotFound" and '" not found' not in message:  # a proxy's 404 says nothing about an object
         return "UnknownPath"
-    return answer["reason"] or "Unknown"
+    return match["reason"] or "Unknown"
 
 
 def translate(reason: str) -> StoreError:

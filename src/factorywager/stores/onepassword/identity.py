@@ -49,11 +49,11 @@ class OnePasswordIdentity:
         yield  # a flow that asks for nothing
 
     def _url(self) -> str:
-        named = os.environ.get("OP_CONNECT_HOST")
-        if not named:
+        url = os.environ.get("OP_CONNECT_HOST")
+        if not url:
             raise _make_not_configured_error("no 1Password Connect server is configured")
-        return parse_base_url(named, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT][/PATH]")
+        return parse_base_url(url, "the Connect server URL", "set OP_CONNECT_HOST to https://HOST[:PORT][/PATH]")
 
 
-def _make_not_configured_error(what: str) -> UnavailableError:
-    return UnavailableError(what, hint="set OP_CONNECT_HOST and OP_CONNECT_TOKEN", store=STORE)
+def _make_not_configured_error(message: str) -> UnavailableError:
+    return UnavailableError(message, hint="set OP_CONNECT_HOST and OP_CONNECT_TOKEN", store=STORE)

@@ -108,22 +108,27 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
         """Change the one field of the entry's item, or make an item; returns it."""
         for _ in range(_MAX_ATTEMPTS):
             item, others = yield from self._find(ref, terms)
-            new = {"id": "password", "type": "CONCEALED", "purpose": "PASSWORD", "label": "password"}
-            new["value"] = value.reveal()
+            new_field = {"id": "password", "type": "CONCEALED", "purpose": "PASSWORD", "label": "password"}
+            new_field["value"] = value.reveal()
             if item is None:
                 vault = yield from self._vault.get(terms)
-                made = {"vault": {"id": vault}, "category": "PASSWORD", "title": encode_title(ref), "fields": [new]}
-                answer = yield from self._ask("POST", "/items", terms, made)
+                new_item = {
+                    "vault": {"id": vault},
+                    "category": "PASSWORD",
+                    "title": encode_title(ref),
+                    "fields": [new_field],
+                }
+                response = yield from self._ask("POST", "/items", terms, new_item)
             else:
                 field = find_secret_field(item)
-                change = {"op": "add", "path": "/fields", "value": new}
+                change = {"op": "add", "path": "/fields", "value": new_field}
                 if field is not None:  # RFC 6902 §4.1: what is there is replaced
-                    change |= {"path": f"/fields/{field['id']}/value", "value": new["value"]}
-                answer = yield from self._ask("PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode())
-            if answer.ok:
+                    change |= {"path": f"/fields/{field['id']}/value", "value": new_field["value"]}
+                response = yield from self._ask("PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode())
+            if response.ok:
                 yield from self._delete_items(others, terms)
-                return answer.body
-        raise translate(answer)
+                return response.body
+        raise translate(response)
 
     def _find(self, ref: Ref, terms: Terms) -> Flow[tuple[dict[str, Any] | None, builtins.list[dict[str, Any]]]]:
         """The entry's item with its fields, and newer ones of the same title."""
@@ -131,10 +136,10 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
             found = yield from self._find_by_title(ref, terms)
             if not found:
                 return None, []
-            answer = yield from self._ask("GET", f"/items/{found[0]['id']}", terms)
-            if answer.ok:
-                return answer.body, found[1:]
-        raise translate(answer)
+            response = yield from self._ask("GET", f"/items/{found[0]['id']}", terms)
+            if response.ok:
+                return response.body, found[1:]
+        raise translate(response)
 
     def _find_by_title(self, ref: Ref, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The items that have the entry's title, the oldest first.
@@ -154,26 +159,26 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
 
     def _items(self, query: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """Descriptions without fields, the oldest first."""
-        answer = yield from self._ask("GET", f"/items{query}", terms)
-        if not answer.ok:
-            raise translate(answer)
-        found = [item for item in answer.body.get("all") or () if is_entry(item)]
+        response = yield from self._ask("GET", f"/items{query}", terms)
+        if not response.ok:
+            raise translate(response)
+        found = [item for item in response.body.get("all") or () if is_entry(item)]
         return sorted(found, key=lambda item: (item.get("createdAt") or "", item["id"]))
 
     def _delete_items(self, items: builtins.list[dict[str, Any]], terms: Terms) -> Flow[bool]:
         """Delete items; whether one of them was still there."""
-        dropped = False
+        deleted = False
         for item in items:
-            dropped |= (yield from self._ask("DELETE", f"/items/{item['id']}", terms)).ok
-        return dropped
+            deleted |= (yield from self._ask("DELETE", f"/items/{item['id']}", terms)).ok
+        return deleted
 
     # --- the server ---------------------------------------------------------------------------
 
     def _find_vault(self, terms: Terms) -> Flow[str]:
-        answer = yield from self._api.ask("GET", "/vaults", terms)
-        if not answer.ok:
-            raise translate(answer)
-        vaults = answer.body.get("all") or ()
+        response = yield from self._api.ask("GET", "/vaults", terms)
+        if not response.ok:
+            raise translate(response)
+        vaults = response.body.get("all") or ()
         named = self._identity.vault
         found = [vault["id"] for vault in vaults if not named or named in (vault["id"], vault.get("name"))]
         if len(found) != 1:
@@ -191,14 +196,14 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     ) -> Flow[RestResponse]:
         """Send a request about the vault. Raises for every error except "not found"."""
         vault = yield from self._vault.get(terms)
-        answer = yield from self._api.ask(method, f"/vaults/{vault}{path}", terms, body)
-        if answer.ok or is_absent(answer):
-            return answer
-        raise translate(answer)
+        response = yield from self._api.ask(method, f"/vaults/{vault}{path}", terms, body)
+        if response.ok or is_absent(response):
+            return response
+        raise translate(response)
 
 
-def _read_date(item: Mapping[str, Any], member: str) -> datetime | None:
-    text = item.get(member)
+def _read_date(item: Mapping[str, Any], field: str) -> datetime | None:
+    text = item.get(field)
     return datetime.fromisoformat(text).astimezone(UTC) if text else None
 
 

@@ -27,8 +27,8 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     return RestResponse(status, "", found if isinstance(found, dict) else {"all": found})
 
 
-def is_absent(found: RestResponse) -> bool:
-    return found.status == 404
+def is_absent(response: RestResponse) -> bool:
+    return response.status == 404
 
 
 def is_entry(item: Mapping[str, Any]) -> bool:

@@ -71,19 +71,19 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     Raises:
         ArgumentValueError: a host, a path or a certificate's file is missing or cannot be.
     """
-    given = find_address(environment)
-    found = parse_location(
+    address = find_address(environment)
+    location = parse_location(
         text,
-        given,
+        address,
         _name_variable("AGENT_ADDR" if read_bao_variable("AGENT_ADDR", environment) else "ADDR", environment),
     )
-    written = found.nodes[0] if text.partition("/")[0] or given is None else given
-    if _is_enabled("SRV_LOOKUP", environment) and not re.match(r"unix:|\w+://[^/]*:[0-9]+(?![^/,])", written):
+    display_address = location.nodes[0] if text.partition("/")[0] or address is None else address
+    if _is_enabled("SRV_LOOKUP", environment) and not re.match(r"unix:|\w+://[^/]*:[0-9]+(?![^/,])", display_address):
         raise ArgumentValueError(
             f"{_name_variable('SRV_LOOKUP', environment)} is not supported",
             hint="put the host and port from the SRV record in the server address",
         )
-    unix_socket = found.nodes[0].removeprefix(UNIX) if found.nodes[0].startswith(UNIX) else None
+    unix_socket = location.nodes[0].removeprefix(UNIX) if location.nodes[0].startswith(UNIX) else None
     cas = [
         name for name in _CA_SETTINGS if read_bao_variable(name, environment)
     ]  # `vault` uses the first one, `bao` all of them
@@ -91,14 +91,14 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
         authorities=read_bao_variable(cas[0], environment) if cas else None,
         more_authorities=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],
         certificate=_read_client_certificate(environment),
-        proxy=None if unix_socket else _read_proxy(found, environment),
+        proxy=None if unix_socket else _read_proxy(location, environment),
         name=read_bao_variable("TLS_SERVER_NAME", environment),
         unix_socket=unix_socket,
         untrusted_hint=_suggest_ca(environment),
     )
     headers = _read_headers(environment)
     namespace = read_bao_variable("NAMESPACE", environment) or headers.get("x-vault-namespace")
-    return OpenBaoAccess(found, client, namespace, headers, written)
+    return OpenBaoAccess(location, client, namespace, headers, display_address)
 
 
 def find_address(environment: Mapping[str, str]) -> str | None:
@@ -124,7 +124,7 @@ def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
         AuthenticationError: the method is ``kubernetes``, and there is no service account token.
     """
     body: dict[str, str | None]
-    last, role = "", read_bao_variable("AUTH_ROLE", environment)
+    suffix, role = "", read_bao_variable("AUTH_ROLE", environment)
     if method := read_bao_variable("AUTH_METHOD", environment):
         if method not in ("cert", "kubernetes"):
             raise ArgumentValueError("invalid BAO_AUTH_METHOD", hint="expected cert or kubernetes")
@@ -132,7 +132,7 @@ def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
     elif role_id := read_bao_variable("ROLE_ID", environment):
         method, body = "approle", {"role_id": role_id, "secret_id": read_bao_variable("SECRET_ID", environment)}
     elif user := read_bao_variable("USERNAME", environment):
-        method, last, body = (
+        method, suffix, body = (
             "userpass",
             f"/{quote(user, safe='')}",
             {"password": read_bao_variable("PASSWORD", environment)},
@@ -142,7 +142,7 @@ def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
     else:
         return None
     mount = (read_bao_variable("AUTH_PATH", environment) or method).strip("/")
-    return LoginRequest(f"auth/{quote(mount)}/login{last}", {key: value for key, value in body.items() if value})
+    return LoginRequest(f"auth/{quote(mount)}/login{suffix}", {key: value for key, value in body.items() if value})
 
 
 def read_bao_variable(name: str, environment: Mapping[str, str]) -> str | None:
@@ -178,8 +178,10 @@ def _suggest_ca(environment: Mapping[str, str]) -> str:
     fix = f"set {_name_variable('CACERT', environment)} to a PEM file with the server's CA or its own certificate"
     if _is_enabled("SKIP_VERIFY", environment):
         return f"{_name_variable('SKIP_VERIFY', environment)} is not supported; {fix}"
-    if given := next((name for name in _CA_SETTINGS if read_bao_variable(name, environment)), None):
-        return f"{_name_variable(given, environment)} replaces the system's CAs; add the server's CA to it, or unset it"
+    if setting := next((name for name in _CA_SETTINGS if read_bao_variable(name, environment)), None):
+        return (
+            f"{_name_variable(setting, environment)} replaces the system's CAs; add the server's CA to it, or unset it"
+        )
     return fix
 
 
@@ -215,24 +217,24 @@ def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
     """The headers from ``VAULT_HEADERS`` and ``VAULT_MFA``, by lowercase name."""
     variable = _name_variable("HEADERS", environment)
     try:
-        given = json.loads(read_bao_variable("HEADERS", environment) or "{}")
+        headers = json.loads(read_bao_variable("HEADERS", environment) or "{}")
     except (ValueError, RecursionError):
-        given = None
-    if not isinstance(given, dict) or not all(
+        headers = None
+    if not isinstance(headers, dict) or not all(
         re.fullmatch(_HEADER_NAME, name) and isinstance(value, str) and value.replace("\t", " ").isprintable()
-        for name, value in given.items()
+        for name, value in headers.items()
     ):
         raise ArgumentValueError(
             f"invalid {variable}", hint='expected a JSON object of header names and strings: {"X-Team": "web"}'
         )
-    if any(name.startswith("X-Vault-") for name in given):
+    if any(name.startswith("X-Vault-") for name in headers):
         raise ArgumentValueError(
             f"{variable} cannot set headers that start with X-Vault-", hint="use VAULT_TOKEN or VAULT_NAMESPACE instead"
         )
     if mfa := read_bao_variable("MFA", environment):
-        given["X-Vault-MFA"] = mfa
+        headers["X-Vault-MFA"] = mfa
     return {
         name.lower(): value.encode(errors="surrogateescape").decode("latin-1")  # sent as UTF-8
-        for name, value in given.items()
+        for name, value in headers.items()
         if name.lower() not in _OWN_HEADERS
     }

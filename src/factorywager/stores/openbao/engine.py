@@ -74,8 +74,8 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
                         folders.append(folder + name)
                     continue
                 ref = decode_ref(folder + name)
-                if ref is not None and (when := self._parse_dates(metadata)) is not None:
-                    found.append(Info(*ref, self.name, *when))
+                if ref is not None and (dates := self._parse_dates(metadata)) is not None:
+                    found.append(Info(*ref, self.name, *dates))
         return sorted(found)
 
     def is_service(self, fields: Mapping[str, Any]) -> bool:
@@ -96,14 +96,14 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
     def _ask(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
         """Send a GET request. Raises for every error except "not found"."""
-        answer = yield from self._session.ask("GET", path, terms)
-        if answer.absent:
+        response = yield from self._session.ask("GET", path, terms)
+        if response.absent:
             yield from self._session.check_engine(self.version, terms)
-        elif not answer.ok:
+        elif not response.ok:
             if (yield from self._session.find_version(terms)):  # a policy does not cover the other version's paths
                 yield from self._session.check_engine(self.version, terms)
-            raise translate(answer)
-        return answer
+            raise translate(response)
+        return response
 
 
 def replace_value(fields: Mapping[str, Any] | None, value: Secret) -> Mapping[str, Any]:

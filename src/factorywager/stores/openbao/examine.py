@@ -18,15 +18,15 @@ def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> 
         return []
     findings: list[Diagnosis] = []
     try:
-        where = session.access.place
+        location = session.access.place
         health = yield from session.ask("GET", "sys/seal-status", terms, token=None)
-        answers = f"connected to {', '.join(where.nodes)}, version {health.body.get('version')}"
-        findings.append(Diagnosis("ok", "server", answers))
+        detail = f"connected to {', '.join(location.nodes)}, version {health.body.get('version')}"
+        findings.append(Diagnosis("ok", "server", detail))
         token = yield from session.ask("GET", "auth/token/lookup-self", terms)
-        left = token.data.get("ttl")
-        findings.append(Diagnosis("ok", "token", f"valid for {left} s" if left else "valid, never expires"))
+        ttl = token.data.get("ttl")
+        findings.append(Diagnosis("ok", "token", f"valid for {ttl} s" if ttl else "valid, never expires"))
         yield from session.check_engine(version, terms)
-        findings.append(Diagnosis("ok", "engine", f"KV version {version}, mounted at {where.mount}"))
+        findings.append(Diagnosis("ok", "engine", f"KV version {version}, mounted at {location.mount}"))
     except FactoryWagerError as error:
         findings.append(Diagnosis("problem", "OpenBao", error.message, error.hint))
     return findings

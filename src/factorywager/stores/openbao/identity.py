@@ -88,40 +88,40 @@ class OpenBaoIdentity:
         return found
 
     def _log_in(self, terms: Terms) -> Flow[str | None]:
-        wanted = build_login_request(self._environment)
-        body = {} if wanted is None else dict(wanted.body)
+        request = build_login_request(self._environment)
+        body = {} if request is None else dict(request.body)
         if (wrapped := find_wrapping_token(self._environment)) is not None:
             from .wrapping import unwrap_token
 
-            opened = yield from unwrap_token(self._post, wrapped, terms)
-            if (given := self._accept_token(opened)) is not None:
-                return given
-            body["secret_id"] = str(opened.data.get("secret_id"))
-        if wanted is None:
+            unwrapped = yield from unwrap_token(self._post, wrapped, terms)
+            if (token := self._accept_token(unwrapped)) is not None:
+                return token
+            body["secret_id"] = str(unwrapped.data.get("secret_id"))
+        if request is None:
             if wrapped is None:
                 return None
             hint = "set BAO_ROLE_ID; the wrapping token contained an AppRole secret ID"
             raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE)
-        answer = yield from self._post(wanted.path, json.dumps(body).encode(), terms, None)
-        given = self._accept_token(answer)
-        if given is not None:
-            return given
-        if answer.status in (400, 403):
+        response = yield from self._post(request.path, json.dumps(body).encode(), terms, None)
+        token = self._accept_token(response)
+        if token is not None:
+            return token
+        if response.status in (400, 403):
             raise AuthenticationError(
                 "the server rejected your credentials",
                 hint="check the role or user name, and BAO_AUTH_PATH",
                 store=STORE,
-                native=answer.status,
+                native=response.status,
             )
-        raise translate(answer)
+        raise translate(response)
 
-    def _accept_token(self, answer: OpenBaoResponse) -> str | None:
+    def _accept_token(self, response: OpenBaoResponse) -> str | None:
         """Return the token in a response, and schedule its renewal."""
-        given: Any = answer.body.get("auth")
-        if not answer.ok or not isinstance(given, dict):
+        auth: Any = response.body.get("auth")
+        if not response.ok or not isinstance(auth, dict):
             return None
-        lasts = given.get("lease_duration")
-        if given.get("renewable") is True and isinstance(lasts, int) and lasts > 0:
-            self._renew_at = monotonic() + lasts * _RENEW_FRACTION
-        found = given.get("client_token")
+        ttl = auth.get("lease_duration")
+        if auth.get("renewable") is True and isinstance(ttl, int) and ttl > 0:
+            self._renew_at = monotonic() + ttl * _RENEW_FRACTION
+        found = auth.get("client_token")
         return found if isinstance(found, str) else None

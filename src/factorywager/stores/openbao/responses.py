@@ -128,15 +128,15 @@ def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
     return OpenBaoResponse(status, document)
 
 
-def parse_entry(answer: OpenBaoResponse) -> EntryState:
+def parse_entry(response: OpenBaoResponse) -> EntryState:
     """The entry in an response to ``GET data/PATH`` with status 200 or 404.
 
     Raises (as all that follow):
         CorruptError: it is not what the engine answers.
     """
-    metadata, fields = answer.data.get("metadata"), answer.data.get("data")
+    metadata, fields = response.data.get("metadata"), response.data.get("data")
     version = metadata.get("version") if isinstance(metadata, dict) else None
-    if answer.ok and not (isinstance(fields, dict) and isinstance(version, int)):
+    if response.ok and not (isinstance(fields, dict) and isinstance(version, int)):
         raise _make_malformed_error("entry")
     written = metadata.get("created_time") if isinstance(metadata, dict) else None
     return EntryState(
@@ -186,9 +186,9 @@ def parse_revision(metadata: Mapping[str, Any]) -> str | None:
         raise _make_malformed_error("secret metadata") from None
 
 
-def parse_names(answer: OpenBaoResponse) -> list[str]:
+def parse_names(response: OpenBaoResponse) -> list[str]:
     """The names in a folder, from an response to ``LIST metadata/PATH``; none if there is no such folder."""
-    found = [] if answer.absent else answer.data.get("keys")
+    found = [] if response.absent else response.data.get("keys")
     if not isinstance(found, list) or not all(isinstance(each, str) for each in found):
         raise _make_malformed_error("list of secrets")
     return found

@@ -46,14 +46,14 @@ def find_saved_token(address: str, environment: Mapping[str, str], deadline: Dea
         text = bytearray(MAX_TOKEN_SIZE)
         if found := read_private(os.path.realpath(f"{home}{os.sep}.vault-token"), memoryview(text)):
             return text[: found.st_size].decode(errors="replace").strip()
-    named = read_bao_variable("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
-    return _read_file(named, deadline).strip() if named else ""
+    configured = read_bao_variable("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
+    return _read_file(configured, deadline).strip() if configured else ""
 
 
 def _list_config_files(environment: Mapping[str, str]) -> list[str]:
     home = user_home()
-    if named := read_bao_variable("CONFIG_PATH", environment):
-        return [home + named[1:] if home and named.startswith(("~/", f"~{os.sep}")) else named]
+    if configured := read_bao_variable("CONFIG_PATH", environment):
+        return [home + configured[1:] if home and configured.startswith(("~/", f"~{os.sep}")) else configured]
     # `vault` does not read BAO_ADDR, so its helper's token is not meant for a server that only that variable names.
     only_bao = read_bao_variable("ADDR", os.environ) != (os.environ.get("VAULT_ADDR") or None)
     paths = [f"{home}{os.sep}{name}" for name in ((".bao",) if only_bao else (".vault", ".bao"))]
@@ -95,7 +95,7 @@ def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
     argv = [helper, "get"] if os.name == "nt" else ["/bin/sh", "-c", 'exec "$0" get', helper]
     hint = f"run `{helper} get` to see why, or set VAULT_TOKEN"
     try:
-        done: ProcessResult = yield RunProcess(Command(argv, environment), deadline, longest=MAX_TOKEN_SIZE)
+        done: ProcessResult = yield RunProcess(Command(argv, environment), deadline, max_output=MAX_TOKEN_SIZE)
     except DeadlineError:
         raise deadline.error(f"the token helper {helper} did not finish", hint=hint) from None
     if done.status:  # its messages may quote the token

@@ -95,48 +95,48 @@ class OpenBaoSession:
             UnavailableError: no server can be reached, or all are sealed.
             DeadlineError: no server responded in time.
         """
-        unreachable = turn = 0
+        unreachable = attempt = 0
         renewed = False
         while True:
-            begins = token == "" and not self._begun
-            answer = yield from (
+            is_first_request = token == "" and not self._begun
+            response = yield from (
                 self.send("GET", self._mount_info_path, terms)
-                if begins
+                if is_first_request
                 else self.send(method, path, terms, body, token=token)
             )
-            if token == "" and answer.unauthorized and (yield from self._check_token_expired(terms)):
-                if not answer.errors:  # the server always gives a reason
+            if token == "" and response.unauthorized and (yield from self._check_token_expired(terms)):
+                if not response.errors:  # the server always gives a reason
                     raise AuthenticationError(
                         f"a proxy or firewall in front of {self._describe_servers()} rejected the request",
                         hint="if it requires a header, set it in VAULT_HEADERS",
                         store=STORE,
-                        native=answer.status,
+                        native=response.status,
                     )
                 if self._identity.is_anonymous:
                     hint = "run `bao login`, or set BAO_TOKEN"
-                    raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE, native=answer.status)
+                    raise AuthenticationError("no OpenBao token found", hint=hint, store=STORE, native=response.status)
                 if renewed:
                     raise AuthenticationError(
                         "the token is invalid or has expired",
                         hint="run `bao login`, or set BAO_TOKEN to a new token",
                         store=STORE,
-                        native=answer.status,
+                        native=response.status,
                     )
                 renewed = True
                 continue
-            if answer.availability == "yes":
-                if begins:
-                    self._begun, self._engine = True, answer
-                if not begins or (method, path) == ("GET", self._mount_info_path):
-                    return answer
+            if response.availability == "yes":
+                if is_first_request:
+                    self._begun, self._engine = True, response
+                if not is_first_request or (method, path) == ("GET", self._mount_info_path):
+                    return response
                 continue
-            unreachable = unreachable + 1 if answer.availability == "no" else 0
+            unreachable = unreachable + 1 if response.availability == "no" else 0
             if unreachable >= _MAX_ROUNDS * len(self.access.place.nodes):
-                raise translate(answer)
+                raise translate(response)
             if unreachable % len(self.access.place.nodes):
                 continue
-            turn += 1
-            yield from self.pause(turn, terms)
+            attempt += 1
+            yield from self.pause(attempt, terms)
 
     def send(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
@@ -145,11 +145,13 @@ class OpenBaoSession:
         if token == "":
             token = yield from self._identity.token(terms)
         yield from self._throttle.wait(terms.deadline)
-        nodes, turn = self.access.place.nodes, self._node_index
+        nodes, node_index = self.access.place.nodes, self._node_index
         deadline = terms.deadline
         if len(nodes) > 1:
-            deadline = Deadline(min(_NODE_TIMEOUT, _NODE_TIMEOUT if (left := deadline.remaining()) is None else left))
-        node = nodes[turn % len(nodes)]
+            deadline = Deadline(
+                min(_NODE_TIMEOUT, _NODE_TIMEOUT if (remaining := deadline.remaining()) is None else remaining)
+            )
+        node = nodes[node_index % len(nodes)]
         base = "http://localhost" if node.startswith(UNIX) else node
         request = HttpRequest(
             self.access.client, method, f"{base}/v1/{path}", deadline, headers=self._headers(token, body), body=body
@@ -159,28 +161,28 @@ class OpenBaoSession:
         except (UnavailableError, DeadlineError) as error:
             if terms.deadline.passed:
                 raise
-            self.switch_node(turn)
+            self.switch_node(node_index)
             return OpenBaoResponse(
                 504 if isinstance(error, DeadlineError) else 0, {}, error
             )  # one that hangs may come back
         if index := reply.headers.get(_INDEX):
             self._index = make_future_index(index)
-        answer = parse_response(reply.status, reply.body)._replace(wait=reply.retry_after)
+        response = parse_response(reply.status, reply.body)._replace(wait=reply.retry_after)
         reply.body[:] = bytes(len(reply.body))
-        if answer.status == 429:  # a limit is the cluster's, and not that of one server
-            self._throttle.record_retry_after(answer.wait)
-        if answer.availability != "yes":
-            self.switch_node(turn, reply.headers.get("Location"))
-        return answer
+        if response.status == 429:  # a limit is the cluster's, and not that of one server
+            self._throttle.record_retry_after(response.wait)
+        if response.availability != "yes":
+            self.switch_node(node_index, reply.headers.get("Location"))
+        return response
 
-    def switch_node(self, turn: int | None = None, location: str | None = None) -> None:
+    def switch_node(self, node_index: int | None = None, location: str | None = None) -> None:
         """Switch to the server that a redirect names, if it is a configured one, and otherwise to the next.
 
         Args:
             node_index: the server that failed. If another thread has already switched, nothing happens.
         """
         nodes = self.access.place.nodes
-        if turn is not None and turn != self._node_index:
+        if node_index is not None and node_index != self._node_index:
             return
         try:
             leader = parse_address(location.partition("/v1/")[0]) if location else None
@@ -189,7 +191,7 @@ class OpenBaoSession:
         self._unlisted = None if leader in nodes else leader
         self._node_index = nodes.index(leader) if leader in nodes else (self._node_index + 1) % len(nodes)
 
-    def pause(self, turn: int, terms: Terms) -> Flow[None]:
+    def pause(self, attempt: int, terms: Terms) -> Flow[None]:
         """Wait before every attempt but the first, with exponential backoff and jitter.
 
         Raises:
@@ -198,26 +200,26 @@ class OpenBaoSession:
         hint = "run `bao status` to check whether the cluster has a leader"
         if self._unlisted is not None:
             hint = f"the server redirects to {self._unlisted}; if you trust it, add it to BAO_ADDR, after a comma"
-        yield from back_off(turn, terms.deadline, hint)
+        yield from back_off(attempt, terms.deadline, hint)
 
     # --- understanding ------------------------------------------------------------------------
 
     def _check_token_expired(self, terms: Terms) -> Flow[bool]:
         """Return whether a request was denied because of its token. The error is the same as for a policy."""
-        answer = yield from self.send("GET", "auth/token/lookup-self", terms)
-        if answer.unauthorized and not self._identity.is_anonymous:
+        response = yield from self.send("GET", "auth/token/lookup-self", terms)
+        if response.unauthorized and not self._identity.is_anonymous:
             self._identity.forget()
-        return answer.unauthorized
+        return response.unauthorized
 
     def find_version(self, terms: Terms) -> Flow[str | None]:
         """The version of the KV engine at the mount; ``None`` if there is none, or the server does not tell."""
         if self._version is None:
-            answer = self._engine = self._engine or (yield from self.ask("GET", self._mount_info_path, terms))
-            mount, path = f"{self.access.place.mount}/", answer.data.get("path")
+            response = self._engine = self._engine or (yield from self.ask("GET", self._mount_info_path, terms))
+            mount, path = f"{self.access.place.mount}/", response.data.get("path")
             # NAMESPACE/MOUNT is reported without its namespace, and MOUNT/FOLDER without its folder
             is_mount = mount == path or (mount.endswith(f"/{path}") and not mount.startswith(str(path)))
-            if answer.ok and is_mount and answer.data.get("type") in ("kv", "generic"):
-                options = answer.data.get("options")
+            if response.ok and is_mount and response.data.get("type") in ("kv", "generic"):
+                options = response.data.get("options")
                 self._version = "2" if isinstance(options, dict) and options.get("version") == "2" else "1"
         return self._version
 
@@ -230,16 +232,16 @@ class OpenBaoSession:
         found = yield from self.find_version(terms)
         if found == version:
             return
-        answer, self._engine, self._version = self._engine, None, None  # the user may fix it before the next call
+        response, self._engine, self._version = self._engine, None, None  # the user may fix it before the next call
         mount = self.access.place.mount
-        if answer is not None and answer.absent:
+        if response is not None and response.absent:
             raise UnavailableError(
                 f"no OpenBao or Vault API found at {self._describe_servers()}",
                 hint="check the port and the path in the server address",
                 store=STORE,  # no `native`: a gateway's 404 must not delete the offline cache
             )
-        if answer is not None and not answer.ok:
-            raise translate(answer)
+        if response is not None and not response.ok:
+            raise translate(response)
         if found is None:
             raise UnavailableError(
                 f"no KV engine is mounted at {mount}",

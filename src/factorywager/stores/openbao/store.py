@@ -63,18 +63,18 @@ class OpenBaoStore(OpenBaoEngine):
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Deletes the last version, as ``bao kv delete`` does; ``bao kv undelete`` brings it back."""
-        sent = turn = 0
+        sent_version = attempt = 0
         while True:
             found = yield from self._read(ref, terms)
-            if found.fields is None or found.version != (sent or found.version):  # or there was a write since
-                return sent > 0
-            answer = yield from self._session.send("DELETE", self._url("data", encode_path(ref)), terms)
-            if answer.ok:
+            if found.fields is None or found.version != (sent_version or found.version):  # or there was a write since
+                return sent_version > 0
+            response = yield from self._session.send("DELETE", self._url("data", encode_path(ref)), terms)
+            if response.ok:
                 return True
-            if answer.availability == "yes":
-                raise translate(answer)
-            sent, turn = found.version, turn + 1
-            yield from self._session.pause(turn, terms)
+            if response.availability == "yes":
+                raise translate(response)
+            sent_version, attempt = found.version, attempt + 1
+            yield from self._session.pause(attempt, terms)
 
     # --- for two who change the same ----------------------------------------------------------
 
@@ -85,16 +85,16 @@ class OpenBaoStore(OpenBaoEngine):
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """The engine has no conditional delete. A write between the check and the deletion survives as a version."""
 
-        def fields(found: EntryState) -> Mapping[str, Any]:
+        def build_fields(found: EntryState) -> Mapping[str, Any]:
             if found.revision != revision:
                 raise revised(self.name, ref)
             return {} if value is None else replace_value(found.fields, value)
 
         if value is None:
-            fields((yield from self._read(ref, terms)))
+            build_fields((yield from self._read(ref, terms)))
             yield from self.delete(ref, terms)
             return None
-        yield from self._change(ref, terms, fields)
+        yield from self._change(ref, terms, build_fields)
         found = yield from self._read(ref, terms)
         if found.fields is None or extract_text(found.fields) != value.reveal():
             raise revised(self.name, ref)
@@ -102,16 +102,16 @@ class OpenBaoStore(OpenBaoEngine):
 
     def owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         entries = yield from self._entries(service, terms)
-        marks = {name: (each.get("custom_metadata") or {}).get(_OWNER_KEY) for name, each in entries.items()}
-        return {name: mark for name, mark in marks.items() if mark is not None}
+        owners = {name: (each.get("custom_metadata") or {}).get(_OWNER_KEY) for name, each in entries.items()}
+        return {name: owner for name, owner in owners.items() if owner is not None}
 
     def own(self, ref: Ref, owner: str, terms: Terms) -> Flow[None]:
         path = self._url("metadata", encode_path(ref))
         others = (yield from self._ask(path, terms)).data.get("custom_metadata") or {}
         body = json.dumps({"custom_metadata": {**others, _OWNER_KEY: owner}}).encode()
-        answer = yield from self._session.ask("POST", path, terms, body)
-        if not answer.ok:
-            raise translate(answer)
+        response = yield from self._session.ask("POST", path, terms, body)
+        if not response.ok:
+            raise translate(response)
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
         """A write also needs permission on the metadata, for the owner. Empty if the token cannot query its rights."""
@@ -119,11 +119,11 @@ class OpenBaoStore(OpenBaoEngine):
         mount = self._session.access.place.mount
         found = []
         for at in range(0, len(names), _PAGE):
-            places = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
-            paths = {f"{mount}/{part}/{place}": name for name, place in places.items() for part in parts}
+            encoded = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
+            paths = {f"{mount}/{part}/{path}": name for name, path in encoded.items() for part in parts}
             body = json.dumps({"paths": list(paths)}).encode()
-            answer = yield from self._session.ask("POST", "sys/capabilities-self", terms, body)
-            allowed = answer.data if answer.ok else {}
+            response = yield from self._session.ask("POST", "sys/capabilities-self", terms, body)
+            allowed = response.data if response.ok else {}
             found += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
         return {*found}
 
@@ -144,25 +144,25 @@ class OpenBaoStore(OpenBaoEngine):
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
         """The readable versions; of a deleted entry, those before the deleted one."""
-        answer = yield from self._ask(self._url("metadata", encode_path(ref)), terms)
-        return [] if answer.absent else list_readable_versions(answer.data)
+        response = yield from self._ask(self._url("metadata", encode_path(ref)), terms)
+        return [] if response.absent else list_readable_versions(response.data)
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         found = yield from self._read(ref, terms, number)
         return None if found.fields is None else Secret(extract_text(found.fields))
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
-        earlier = yield from self._read(ref, terms, number)
-        if earlier.fields is None:
+        previous = yield from self._read(ref, terms, number)
+        if previous.fields is None:
             raise NotFoundError(
                 f"version {number} not found", hint="if it was deleted, restore it with `bao kv undelete`"
             )
-        yield from self._change(ref, terms, lambda _: earlier.fields)
+        yield from self._change(ref, terms, lambda _: previous.fields)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
-        answer = yield from self._session.ask("DELETE", self._url("metadata", encode_path(ref)), terms)
-        if not answer.ok:
-            raise translate(answer)
+        response = yield from self._session.ask("DELETE", self._url("metadata", encode_path(ref)), terms)
+        if not response.ok:
+            raise translate(response)
 
     # --- the engine ---------------------------------------------------------------------------
 
@@ -170,7 +170,9 @@ class OpenBaoStore(OpenBaoEngine):
         """An entry, or one of its versions.  The last one is number 0, as the engine has it."""
         return parse_entry((yield from self._ask(f"{self._url('data', encode_path(ref))}?version={version}", terms)))
 
-    def _change(self, ref: Ref, terms: Terms, make: Callable[[EntryState], Mapping[str, Any] | None]) -> Flow[bool]:
+    def _change(
+        self, ref: Ref, terms: Terms, build_fields: Callable[[EntryState], Mapping[str, Any] | None]
+    ) -> Flow[bool]:
         """Read, modify and write with compare-and-set, until a write succeeds.
 
         Neither a rejection (the server may be stale) nor a failure (the write may have been applied) is conclusive, so
@@ -183,12 +185,12 @@ class OpenBaoStore(OpenBaoEngine):
             Whether it was changed.
         """
         unconfirmed: EntryState | None = None
-        refused = -1
-        turn = 0
+        rejected_version = -1
+        attempt = 0
         while True:
             try:
-                yield from self._session.pause(turn, terms)
-                turn += 1
+                yield from self._session.pause(attempt, terms)
+                attempt += 1
                 found = yield from self._read(ref, terms)
                 if unconfirmed is not None and found.version >= unconfirmed.version:
                     if unconfirmed[:2] == (yield from self._read(ref, terms, unconfirmed.version))[:2]:
@@ -198,21 +200,23 @@ class OpenBaoStore(OpenBaoEngine):
                 if unconfirmed is not None:
                     error.message += "; the value may or may not have been stored"
                 raise
-            if refused == found.version:  # a spurious rejection or a stale server; the leader has neither problem
+            if (
+                rejected_version == found.version
+            ):  # a spurious rejection or a stale server; the leader has neither problem
                 self._session.switch_node()
-            fields = make(found)
+            fields = build_fields(found)
             if fields is None:
                 return False
             body = encode_body({"data": fields, "options": {"cas": found.version}})
-            answer = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
-            if answer.ok:
+            response = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
+            if response.ok:
                 return True
-            if answer.refused:
-                refused = found.version
-            elif answer.availability != "yes":
+            if response.refused:
+                rejected_version = found.version
+            elif response.availability != "yes":
                 unconfirmed = EntryState(found.version + 1, fields)
             else:
-                raise translate(answer)
+                raise translate(response)
 
     def _entries(self, service: str, terms: Terms) -> Flow[dict[str, Any]]:
         """The metadata of a service's entries, by name."""
@@ -226,8 +230,8 @@ class OpenBaoStore(OpenBaoEngine):
         last = ""
         while True:
             query = f"?list=true&limit={_PAGE}&after={quote_path(last)}"
-            answer = yield from self._session.ask("GET", self._url("detailed-metadata", folder) + query, terms)
-            page = answer.data.get("key_info") if answer.ok else None
+            response = yield from self._session.ask("GET", self._url("detailed-metadata", folder) + query, terms)
+            page = response.data.get("key_info") if response.ok else None
             if not isinstance(page, dict):
                 break
             fresh = page.keys() - found.keys()
@@ -235,15 +239,17 @@ class OpenBaoStore(OpenBaoEngine):
             if len(page) < _PAGE or not fresh:
                 return found
             last = max(page)
-        if found and answer.absent:  # the last page was full
+        if found and response.absent:  # the last page was full
             return found
         # Vault has no such list, and a policy may not allow it
         existing = yield from self._list_names(self._url("metadata", folder), terms)
 
-        def look(name: str) -> Flow[Any]:
+        def read_metadata(name: str) -> Flow[Any]:
             return (yield from self._ask(self._url("metadata", folder + name), terms)).data
 
-        entries = yield from map_names([name for name in existing if not name.endswith("/")], look, terms, reads=True)
+        entries = yield from map_names(
+            [name for name in existing if not name.endswith("/")], read_metadata, terms, reads=True
+        )
         return {name: entries.get(name, {}) for name in existing}
 
     def _parse_dates(self, metadata: Any) -> tuple[datetime, datetime | None] | None:

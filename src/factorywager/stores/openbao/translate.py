@@ -17,11 +17,11 @@ STORE = "openbao"
 _MOUNT_HINT = "run `bao secrets list` to see the mounts, then specify the store as openbao://HOST/MOUNT"
 
 
-def translate(answer: OpenBaoResponse) -> StoreError:
+def translate(response: OpenBaoResponse) -> StoreError:
     """Return the error for a failed response."""
-    error = answer.failure or _make_error(answer)
+    error = response.failure or _make_error(response)
     error.store = STORE
-    error.native = answer.status or None
+    error.native = response.status or None
     return error
 
 
@@ -32,23 +32,23 @@ def make_too_long_error() -> TooLongError:
     )
 
 
-def _make_error(answer: OpenBaoResponse) -> StoreError:  # noqa: PLR0911 - a table
-    if answer.too_long:
+def _make_error(response: OpenBaoResponse) -> StoreError:  # noqa: PLR0911 - a table
+    if response.too_long:
         return make_too_long_error()
-    match answer.status:
+    match response.status:
         case 403:
             return AccessDeniedError(
                 "permission denied by the token's policies",
                 hint="run `bao token capabilities MOUNT/data/PATH` to see what the token can do",
             )
-        case 404 if answer.has_error("no handler for route"):
+        case 404 if response.has_error("no handler for route"):
             return UnavailableError("no secrets engine is mounted at this path", hint=_MOUNT_HINT)
-        case 404 if answer.has_error("namespace not found"):
+        case 404 if response.has_error("namespace not found"):
             return UnavailableError("namespace not found on the server", hint="check BAO_NAMESPACE")
-        case 400 if answer.refused:
+        case 400 if response.refused:
             return ConflictError("another process is changing this secret", hint="try again")
         case 501:
             return UnavailableError.for_now("the server is not initialized", hint="run `bao operator init`")
-        case 503 if answer.has_error("sealed"):
+        case 503 if response.has_error("sealed"):
             return UnavailableError.for_now("the server is sealed", hint="run `bao operator unseal`")
     return PlatformError("the server rejected the request", hint="check the server's log or audit log for the reason")

@@ -44,17 +44,17 @@ class UnversionedStore(OpenBaoEngine):
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the entry for good: the engine keeps nothing of it."""
-        there = (yield from self._fields(ref, terms)) is not None
-        if there:
+        existed = (yield from self._fields(ref, terms)) is not None
+        if existed:
             yield from self._change("DELETE", ref, terms)
-        return there
+        return existed
 
     def read_fields(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[Fields | None]:
         return self._fields(ref, terms)
 
-    def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
+    def change_fields(self, ref: Ref, terms: Terms, change: FieldsChange) -> Flow[bool]:
         """As in `set`, the write has no condition.  The engine rejects a secret without fields, so that is deleted."""
-        fields = make((yield from self._fields(ref, terms)) or {})
+        fields = change((yield from self._fields(ref, terms)) or {})
         if fields:
             yield from self._change("POST", ref, terms, encode_body(fields))
         elif fields is not None:
@@ -62,13 +62,13 @@ class UnversionedStore(OpenBaoEngine):
         return fields is not None
 
     def _fields(self, ref: Ref, terms: Terms) -> Flow[Mapping[str, Any] | None]:
-        answer = yield from self._ask(self._url(encode_path(ref)), terms)
-        return None if answer.absent else answer.data
+        response = yield from self._ask(self._url(encode_path(ref)), terms)
+        return None if response.absent else response.data
 
     def _change(self, method: str, ref: Ref, terms: Terms, body: bytes | None = None) -> Flow[None]:
-        answer = yield from self._session.ask(method, self._url(encode_path(ref)), terms, body)
-        if not answer.ok:
-            raise translate(answer)
+        response = yield from self._session.ask(method, self._url(encode_path(ref)), terms, body)
+        if not response.ok:
+            raise translate(response)
 
     def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
         return dict.fromkeys((yield from self._list_names(self._url(folder), terms)))

@@ -33,24 +33,26 @@ def unwrap_token(
     yield _lock.acquire(terms.deadline)
     try:
         if wrapping not in _opened:
-            known = yield from post("sys/wrapping/lookup", json.dumps({"token": wrapping}).encode(), terms, None)
-            made = known.data.get("creation_path")
-            if known.ok and not str(made).startswith("auth/"):  # a thief who opens one can wrap something else
+            lookup = yield from post("sys/wrapping/lookup", json.dumps({"token": wrapping}).encode(), terms, None)
+            creation_path = lookup.data.get("creation_path")
+            if lookup.ok and not str(creation_path).startswith(
+                "auth/"
+            ):  # a thief who opens one can wrap something else
                 raise AuthenticationError(
                     "the wrapping token contains neither a token nor an AppRole secret ID",
                     hint="revoke it and ask for a new one; it may have been intercepted and replaced",
                     store=STORE,
                 )
-            answer = known if not known.ok else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
-            if answer.status == 400:
+            response = lookup if not lookup.ok else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
+            if response.status == 400:
                 raise AuthenticationError(
                     "the wrapping token has already been used or has expired",
                     hint="ask for a new one; if you did not use it yourself, revoke the credentials it contained",
                     store=STORE,
                 )
-            if not answer.ok:
-                raise translate(answer)
-            _opened[wrapping] = answer
+            if not response.ok:
+                raise translate(response)
+            _opened[wrapping] = response
         return _opened[wrapping]
     finally:
         _lock.release()

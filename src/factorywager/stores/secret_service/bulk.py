@@ -65,11 +65,11 @@ def _read_known(conversation: Conversation, service: str, names: Sequence[str]) 
     encrypted = yield from fetch_ciphertexts(connection, list(known.values()), conversation.deadline)
     if paths.unidentified:
         return {}
-    quiet, still = paths.is_unchanged(since), paths.find_all(service, known)
+    is_unchanged, still_known = paths.is_unchanged(since), paths.find_all(service, known)
     certain = {
         name: encrypted[path]
         for name, path in known.items()
-        if path in encrypted and still.get(name) == path and (quiet or not paths.has_changed(path, since))
+        if path in encrypted and still_known.get(name) == path and (is_unchanged or not paths.has_changed(path, since))
     }
     values = zip(certain, decrypt_all(connection, certain.values()), strict=True)
     return {name: value for name, value in values if not value.empty}  # `read_many` reports why one is empty
@@ -88,12 +88,12 @@ def _read(
     )
     single = {name: paths[0] for name, paths in chosen.items() if len(paths) == 1}
     items = {path: Ref(service, name) for name, path in single.items()}
-    lost: dict[str, StoreError] = {}
-    secrets = yield from read_many(conversation, items, since, lost)
+    unreadable: dict[str, StoreError] = {}
+    secrets = yield from read_many(conversation, items, since, unreadable)
     values: PartialValues[Secret] = PartialValues()
     for name, path in single.items():
-        if path in lost:
-            values.unreadable[name] = lost[path]
+        if path in unreadable:
+            values.unreadable[name] = unreadable[path]
         else:
             values[name] = secrets[path]
     for name, paths in chosen.items():

@@ -250,8 +250,8 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
     handshake = Handshake()
     try:
         # While the daemon is busy this process computes its half of the key, and then imports the ciphers: 3 to 4 ms.
-        owner_question = bus.router.trust_name_owner(api.BUS_NAME)
-        first = [dbus.hello(), *matches, owner_question, api.greeting()]
+        owner_query = bus.router.trust_name_owner(api.BUS_NAME)
+        first = [dbus.hello(), *matches, owner_query, api.greeting()]
         replies: list[IncomingMessage] = []
         try:
             for calls in batch_first_calls(first):
@@ -260,7 +260,7 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
             raise bus.make_rejection_error() from None
         for call, reply in zip(first, replies, strict=True):
             # the name has no owner until the greeting starts the daemon, which may know no such alias
-            if call is not owner_question and dbus.error_name(reply) != NO_SUCH_OBJECT:
+            if call is not owner_query and dbus.error_name(reply) != NO_SUCH_OBJECT:
                 check_reply(reply)
         lifecycle.transition("greeted")
         session, key, owner, daemon = yield from _open_session(lifecycle, bus, handshake, deadline)

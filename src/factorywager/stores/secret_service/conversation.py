@@ -78,26 +78,26 @@ def run_conversation(
     """Run ``act`` on a usable connection, and retry it according to `RETRIES`."""
     loop: AbstractEventLoop | None = yield CURRENT_LOOP
     with connections.reentrancy_guard.once() if loop is None else _NO_GUARD:
-        renewals = 0
-        vanishings = 0
+        reconnects = 0
+        vanished_count = 0
         while True:
             connection = connections.find(loop) or (yield from connections.connect(loop, terms.deadline))
             try:
                 return (yield from act(Conversation(connection, prompts, terms)))
             except VanishedError:
                 retry = RETRIES["object vanished"]
-                vanishings += 1
+                vanished_count += 1
                 if terms.deadline.passed:
                     raise terms.deadline.error(
                         "other processes kept changing the secret, so the operation did not finish"
                     ) from None
-                if vanishings > retry.at_once:
+                if vanished_count > retry.at_once:
                     yield Pause(retry.pause)
             except (StaleSessionError, StoreError) as error:
                 retry = RETRIES[_classify_failure(connection, error)]
                 if retry.event is not None:
                     connections.drop(connection, retry.event)
-                if retry.again is None or renewals >= retry.again:
+                if retry.again is None or reconnects >= retry.again:
                     if isinstance(error, StoreError):
                         raise
                     raise PlatformError(
@@ -106,7 +106,7 @@ def run_conversation(
                         store=STORE,
                         native=str(error),
                     ) from None
-                renewals += 1
+                reconnects += 1
 
 
 def drop_if_torn(connections: KeyringConnections, connection: KeyringConnection) -> None:

@@ -77,18 +77,23 @@ class KeyringDaemon(NamedTuple):
                 name = file.read().strip()
         except OSError:
             name = ""
-        kind = next((kind for prefix, kind in _KINDS.items() if name.startswith(prefix)), cls())
-        return kind._replace(pid=pid, name=name)
+        traits = next((traits for prefix, traits in _KINDS.items() if name.startswith(prefix)), cls())
+        return traits._replace(pid=pid, name=name)
 
     def identify_by_interface(self, interface: str) -> KeyringDaemon:
         """The same process, with the traits of the daemon that describes its interface in this way.
 
         Its process has another name if the daemon is a Flatpak (its proxy's), or wrapped as on NixOS.
         """
-        kind = next(
-            (kind for marks, kind in _INTERFACE_MARKERS.items() if all(mark in interface for mark in marks)), self
+        traits = next(
+            (
+                traits
+                for markers, traits in _INTERFACE_MARKERS.items()
+                if all(marker in interface for marker in markers)
+            ),
+            self,
         )
-        return kind._replace(pid=self.pid, name=self.name)
+        return traits._replace(pid=self.pid, name=self.name)
 
     @property
     def title(self) -> str:

@@ -83,11 +83,11 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
         return False
     default = yield from connection.default_collection(deadline)
     if connection.daemon.searches_locked:
-        suspected = {default}
+        candidates = {default}
         if locked != [default]:
             for reply in (yield from conversation.ask_all([api.search(names) for names in _strip_schema(wanted)])):
-                suspected.update(map(api.collection_of, api.parse_search_result(check_reply(reply))[1]))
-        locked = [path for path in locked if path in suspected]
+                candidates.update(map(api.collection_of, api.parse_search_result(check_reply(reply))[1]))
+        locked = [path for path in locked if path in candidates]
     if locked:
         yield from conversation.unlock(locked)
         yield from _expect_unlocked(conversation, locked)
@@ -120,9 +120,9 @@ def choose_items(conversation: Conversation, matches: Matches) -> Flow[list[str]
     """
     if len(matches.all) > 1:
         default = yield from conversation.connection.default_collection(conversation.deadline)
-        own = [path for path in matches.all if api.collection_of(path) == default]
-        if own:
-            return own
+        in_default = [path for path in matches.all if api.collection_of(path) == default]
+        if in_default:
+            return in_default
     return matches.unlocked or matches.locked
 
 

@@ -27,8 +27,8 @@ _AUTOSAVE_DELAY: Final = 5.5
 def is_open(connection: KeyringConnection, collection: str, deadline: Deadline) -> Flow[bool]:
     """Whether a collection's wallet is open; false if KWallet does not say."""
     wallet = yield from _read_wallet_name(connection, collection, deadline)
-    answer = yield from _query_wallet(connection, wallet, "isOpen", "b", deadline)
-    return answer is not None and bool(answer[1])
+    result = yield from _query_wallet(connection, wallet, "isOpen", "b", deadline)
+    return result is not None and bool(result[1])
 
 
 def save(connection: KeyringConnection, changed: Iterable[str], deadline: Deadline) -> Flow[None]:
@@ -41,17 +41,17 @@ def save(connection: KeyringConnection, changed: Iterable[str], deadline: Deadli
     """
     for collection in set(map(api.collection_of, changed)):
         wallet = yield from _read_wallet_name(connection, collection, deadline)
-        answer = yield from _query_wallet(connection, wallet, "users", "as", deadline)
+        result = yield from _query_wallet(connection, wallet, "users", "as", deadline)
         # To open it for one of its users shows no dialog.  If it has none, it was closed, which writes the file.
-        if answer is not None and _SECRET_SERVICE in answer[1]:
-            yield from _sync(connection, answer[0], wallet, deadline)
+        if result is not None and _SECRET_SERVICE in result[1]:
+            yield from _sync(connection, result[0], wallet, deadline)
         if not connection.usable:
             raise StaleSessionError("the keyring service was restarted")
 
 
 def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadline) -> Flow[None]:
-    left = deadline.remaining()
-    open_deadline = deadline if left is not None and left <= _AUTOSAVE_DELAY else Deadline(_AUTOSAVE_DELAY)
+    remaining = deadline.remaining()
+    open_deadline = deadline if remaining is not None and remaining <= _AUTOSAVE_DELAY else Deadline(_AUTOSAVE_DELAY)
     try:
         opened = yield from connection.ask(_call(path, "open", "sxs", wallet, 0, _SECRET_SERVICE), open_deadline)
     except DeadlineError:

@@ -90,8 +90,8 @@ def decode_ref(attributes: Mapping[str, str]) -> Ref | None:
 
 def service_attributes(service: str | None) -> dict[str, str]:
     """The attributes that find all of Bun's entries, or those of one service."""
-    own = {_SCHEMA_ATTRIBUTE: SCHEMA}
-    return own if service is None else own | {"service": service}
+    schema = {_SCHEMA_ATTRIBUTE: SCHEMA}
+    return schema if service is None else schema | {"service": service}
 
 
 # --- calls ------------------------------------------------------------------------------------
@@ -145,8 +145,8 @@ def get_secret(item: str, session: str) -> MethodCall:
 
 def create_item(collection: str, ref: Ref, secret: Ciphertext) -> MethodCall:
     """Creates an entry's item, or replaces the item that has the same attributes."""
-    nothing = _create_item_template(collection, ref)
-    return nothing.with_body(nothing.body[: -len(_NO_SECRET)] + _marshal_secret(secret) + _TRUE)
+    template = _create_item_template(collection, ref)
+    return template.with_body(template.body[: -len(_NO_SECRET)] + _marshal_secret(secret) + _TRUE)
 
 
 # the end of a body ``…(oayays)b``: the shortest secret there can be, and a truth value
@@ -297,12 +297,16 @@ def parse_property(reply: IncomingMessage, signature: str) -> Any:
 def parse_item(path: str, reply: IncomingMessage) -> KeyringItem:
     """An item from its properties; times that are missing (KWallet) are 0."""
     (properties,) = dbus.body(reply, "a{sv}")
-    kind, own = properties.get("Attributes", ("", {}))
+    kind, item_attributes = properties.get("Attributes", ("", {}))
     if kind != "a{ss}":
         raise PlatformError("the keyring service sent an entry without attributes")
     label = properties.get("Label", ("s", ""))[1]
     return KeyringItem(
-        path, own, _parse_time(properties.get("Created")), _parse_time(properties.get("Modified")), str(label)
+        path,
+        item_attributes,
+        _parse_time(properties.get("Created")),
+        _parse_time(properties.get("Modified")),
+        str(label),
     )
 
 

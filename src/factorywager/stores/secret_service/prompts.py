@@ -112,7 +112,7 @@ class DaemonPrompts:
             )
         )
         rule = api.completed_rule(prompt)
-        answer: PromptEvent = "unanswered"
+        event: PromptEvent = "unanswered"
         self._transition("shown")
         deadline = terms.deadline
         try:
@@ -123,9 +123,9 @@ class DaemonPrompts:
             with wait_for_dialog(*terms) as deadline:
                 signal: IncomingMessage = yield WaitForSignal(connection.bus, subscription, deadline)
             if api.is_owner_change(signal):
-                answer = "daemon replaced"
+                event = "daemon replaced"
             else:
-                answer = "dismissed" if api.is_dismissed(signal) else "completed"
+                event = "dismissed" if api.is_dismissed(signal) else "completed"
         except DeadlineError:
             # The dialog stays on the screen: Prompt.Dismiss on an open prompt aborts GNOME Keyring 42, and it survives
             # a disconnection.  If it is answered later, it still unlocks the keyring.
@@ -134,18 +134,18 @@ class DaemonPrompts:
                 hint="check your desktop for the keyring dialog, answer it and try again",
             ) from None
         finally:
-            self._transition(answer)
+            self._transition(event)
             connection.bus.router.unsubscribe(subscription)
             connection.bus.post(dbus.remove_match(rule))
-        if answer == "daemon replaced":
+        if event == "daemon replaced":
             raise UnavailableError("the keyring service stopped while its prompt was open", store=STORE)
-        if answer == "dismissed":
+        if event == "dismissed":
             raise _make_dismissed_error()
         return signal
 
-    def _transition(self, answer: PromptEvent) -> None:
-        self._dialog = PROMPT_TRANSITIONS[self._dialog][answer]
-        if answer == "dismissed":
+    def _transition(self, event: PromptEvent) -> None:
+        self._dialog = PROMPT_TRANSITIONS[self._dialog][event]
+        if event == "dismissed":
             self._dismissed_at = time.monotonic()
 
 

@@ -75,13 +75,13 @@ class ReadBatcher:
     def read_on_thread(self, path: str, deadline: Deadline) -> api.EncryptedValue | None:
         """Read an item. If no call is in progress, this thread makes one for all waiting readers."""
         with self._lock:
-            ticket = self._join(path)
-            while self._calling and not ticket.settled:
+            pending = self._join(path)
+            while self._calling and not pending.settled:
                 self._wait(deadline)
-            if ticket.settled:
-                return ticket.result()
+            if pending.settled:
+                return pending.result()
             # Again: the thread that sent it may have run out of time before the reply.
-            ticket = self._waiting.setdefault(path, ticket)
+            pending = self._waiting.setdefault(path, pending)
             batch, self._waiting = self._waiting, {}
             self._calling = True
         try:
@@ -96,7 +96,7 @@ class ReadBatcher:
                 self._calling = False
                 if self._waiting_threads:
                     self._condition.notify_all()
-        return ticket.result()
+        return pending.result()
 
     def _wait(self, deadline: Deadline) -> None:
         self._waiting_threads += 1
@@ -117,11 +117,11 @@ class ReadBatcher:
             self._until = deadline
             loop.call_soon(self._send_batches, loop)
         self._until = self._until.latest(deadline)
-        ticket = self._join(path)
+        pending = self._join(path)
         wakeup = Wakeup(loop)
-        ticket.wakeups.append(wakeup)
+        pending.wakeups.append(wakeup)
         await wakeup.wait(deadline, NO_ANSWER)
-        return ticket.result()
+        return pending.result()
 
     def _send_batches(self, loop: asyncio.AbstractEventLoop) -> None:
         waiting, self._waiting = list(self._waiting.items()), {}
@@ -152,14 +152,16 @@ class ReadBatcher:
         failure: Exception | None = None
         for reply in replies:
             try:
-                answer = check_reply(reply)
-                found |= api.parse_secrets(answer) if len(batch) > 1 else dict.fromkeys(batch, api.parse_secret(answer))
+                checked = check_reply(reply)
+                found |= (
+                    api.parse_secrets(checked) if len(batch) > 1 else dict.fromkeys(batch, api.parse_secret(checked))
+                )
             except (LockedError, VanishedError):
                 continue
             except (StaleSessionError, StoreError) as error:
                 failure = error
-        for path, ticket in batch.items():
-            ticket.settle(found.get(path, failure))
+        for path, pending in batch.items():
+            pending.settle(found.get(path, failure))
 
 
 class _BatchCall:
@@ -206,13 +208,13 @@ class _BatchCall:
         except StoreError as error:
             self._fail(error)
         else:
-            self._wake([wakeup for ticket in self._batch.values() for wakeup in ticket.wakeups])
+            self._wake([wakeup for pending in self._batch.values() for wakeup in pending.wakeups])
         self.bus.forget(self._exchange)
 
     def _fail(self, error: StoreError) -> None:
-        for ticket in self._batch.values():
-            ticket.settle(error)
-        self._wake([wakeup for ticket in self._batch.values() for wakeup in ticket.wakeups])
+        for pending in self._batch.values():
+            pending.settle(error)
+        self._wake([wakeup for pending in self._batch.values() for wakeup in pending.wakeups])
 
     def _wake(self, wakeups: list[Wakeup]) -> None:
         for wakeup in wakeups[:_MAX_WAKEUPS_PER_ITERATION]:

@@ -91,9 +91,9 @@ class SessionKey:
             raise BadCiphertextError("the encrypted value has an invalid length")
         stream = b"".join(chain.from_iterable(encrypted))
         secrets: list[Secret] = []
-        clear = LockedBuffer(len(stream) + _BLOCK)
+        plaintext = LockedBuffer(len(stream) + _BLOCK)
         try:
-            view = clear.view
+            view = plaintext.view
             self._cipher.decryptor().update_into(stream, view)
             end = 0
             for _, value in encrypted:
@@ -110,5 +110,5 @@ class SessionKey:
                 secret.wipe()
             raise
         finally:
-            clear.wipe()
+            plaintext.wipe()
         return secrets

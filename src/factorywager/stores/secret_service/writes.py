@@ -138,10 +138,10 @@ def _write(
         yield from conversation.ask_all(calls, arrived)
     finally:
         replies = iter(arrived)
-        answers = {ref: (next(replies, None), None if ref in known else next(replies, None)) for ref in refs}
-        acknowledged |= {ref.name for ref, (reply, _) in answers.items() if _is_stored(reply)}
-    created = {ref: reply for ref, (reply, _) in answers.items() if reply is not None}
-    matching = {ref: reply for ref, (_, reply) in answers.items() if reply is not None}
+        replies_by_ref = {ref: (next(replies, None), None if ref in known else next(replies, None)) for ref in refs}
+        acknowledged |= {ref.name for ref, (reply, _) in replies_by_ref.items() if _is_stored(reply)}
+    created = {ref: reply for ref, (reply, _) in replies_by_ref.items() if reply is not None}
+    matching = {ref: reply for ref, (_, reply) in replies_by_ref.items() if reply is not None}
     if not _is_undisturbed(connection, known, created, since):
         searches = yield from conversation.ask_all([api.search(api.attributes(ref)) for ref in known])
         matching |= zip(known, searches, strict=True)
@@ -198,10 +198,10 @@ def _finish(
         yield from delete_item(conversation, item)
         raise VanishedError("the keyring created an entry that cannot be found")
     # CreateItem replaces one item.  Others that match in the same collection would make the entry ambiguous.
-    own = api.collection_of(item)
-    twins = [path for path in unlocked if path != item and api.collection_of(path) == own]
-    if twins:
-        yield from conversation.ask_all([api.delete_item(path) for path in twins])
+    collection = api.collection_of(item)
+    duplicates = [path for path in unlocked if path != item and api.collection_of(path) == collection]
+    if duplicates:
+        yield from conversation.ask_all([api.delete_item(path) for path in duplicates])
     elif [*unlocked, *locked] == [item]:
         connection.remember(ref, item, matching.position)
 
@@ -215,19 +215,19 @@ def _write_to_keepassxc(conversation: Conversation, collection: str, ref: Ref, v
     """
     connection = conversation.connection
     matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(api.attributes(ref))))))
-    own = [path for path in matches.all if api.collection_of(path) == collection]
+    existing = [path for path in matches.all if api.collection_of(path) == collection]
     secret = encrypt_value(connection, value)
-    if not own:
+    if not existing:
         created = yield from conversation.ask(api.create_item(collection, ref, secret))
         _, prompt = api.parse_object_and_prompt(created)
         yield from conversation.run_prompt(prompt, silent=True)
         return
-    item, *twins = own
+    item, *duplicates = existing
     if item in matches.locked:
         yield from conversation.unlock([item])
     yield from conversation.ask(api.set_secret(item, secret))
-    for twin in twins:
-        yield from delete_item(conversation, twin)
+    for duplicate in duplicates:
+        yield from delete_item(conversation, duplicate)
 
 
 def _make_unsafe_name_error() -> PlatformError:

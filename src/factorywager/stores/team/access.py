@@ -54,13 +54,13 @@ class TeamAccess:
 
     Args:
         where: see `storage.find`.
-        keeper: selects the store that holds this user's identity and the ID of the last team key that they saw.
+        key_store: selects the store that holds this user's identity and the ID of the last team key that they saw.
     """
 
-    def __init__(self, where: str, settings: Settings, keeper: Callable[[], StoreChoice]) -> None:
+    def __init__(self, where: str, settings: Settings, key_store: Callable[[], StoreChoice]) -> None:
         self._where = where
         self._settings = settings
-        self._make_key_store = keeper
+        self._make_key_store = key_store
         self._key_store: StoreChoice | None = None
         self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str] | None = None
         self._parsed: tuple[bytes, TeamFileContents] | None = None  # the file as it was last read, still encrypted
@@ -102,8 +102,8 @@ class TeamAccess:
             keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
             self._trusted_key = yield from self._recall(_trusted_key_ref(path), terms)
             if self._is_outdated(keys):
-                before = (yield from self._recall(_previous_keys_ref(path), terms)) or ""
-                if next(iter(keys)) not in before.split():
+                previous_ids = (yield from self._recall(_previous_keys_ref(path), terms)) or ""
+                if next(iter(keys)) not in previous_ids.split():
                     raise _make_untrusted_key_error(path)
                 warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
             self._opened = contents.envelopes, keys, public
@@ -123,7 +123,7 @@ class TeamAccess:
             opened = yield from self._read_for_write(path, terms)
             yield Work(lambda: storage.check_replace(path), terms.deadline)
             return change(opened)[1]
-        held = yield from self._acquire_write_lock(path, terms)
+        locks = yield from self._acquire_write_lock(path, terms)
         try:
             opened = yield from self._read_for_write(path, terms)
             yield from self._remember(path, opened, terms)
@@ -136,7 +136,7 @@ class TeamAccess:
                         contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
                 yield Work(lambda: storage.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
         finally:
-            run_after_abandoned_calls(held.close)
+            run_after_abandoned_calls(locks.close)
             self._writing.release()
         return result
 
@@ -153,17 +153,17 @@ class TeamAccess:
             CorruptError: neither has the team's keys.
         """
         path = self.path
-        held = yield from self._acquire_write_lock(path, terms)
+        locks = yield from self._acquire_write_lock(path, terms)
         try:
             if committed is not None and not self.exists:
                 yield Work(lambda: storage.replace(path, None, committed), terms.deadline)
             raw: bytes = yield Work(lambda: storage.read(path), terms.deadline)
-            contents, earlier = _decode_or_empty(raw), _decode_or_empty(committed or b"")
+            contents, committed_contents = _decode_or_empty(raw), _decode_or_empty(committed or b"")
             identities = yield from self.identities(terms)
             try:
                 keys, public = _decrypt_team_keys(contents, identities)
             except CorruptError:
-                contents = contents._replace(envelopes=earlier.envelopes)
+                contents = contents._replace(envelopes=committed_contents.envelopes)
                 try:
                     keys, public = _decrypt_team_keys(contents, identities)
                 except CorruptError:
@@ -173,20 +173,26 @@ class TeamAccess:
                         f"copy",
                         store=STORE,
                     ) from None
-            present = OpenTeam(raw, contents, keys, public)
-            whole = {names: lines for names, lines in contents.lines.items() if present.is_intact(lines)}
-            before = {names: lines for names, lines in earlier.lines.items() if present.is_intact(lines)}
-            unread = {number: raw for number, raw in contents.damaged.items() if raw and not raw.startswith(b'{"keys"')}
-            about = {number: parse_line_names(raw) for number, raw in unread.items()}
+            current = OpenTeam(raw, contents, keys, public)
+            intact = {names: lines for names, lines in contents.lines.items() if current.is_intact(lines)}
+            intact_committed = {
+                names: lines for names, lines in committed_contents.lines.items() if current.is_intact(lines)
+            }
+            unparsed = {
+                number: raw for number, raw in contents.damaged.items() if raw and not raw.startswith(b'{"keys"')
+            }
+            names_by_line = {number: parse_line_names(raw) for number, raw in unparsed.items()}
             lost = [
-                "/".join(each) for each in {*contents.lines, *about.values()} - before.keys() - whole.keys() if each
+                "/".join(each)
+                for each in {*contents.lines, *names_by_line.values()} - intact_committed.keys() - intact.keys()
+                if each
             ]
-            back = before.keys() - whole.keys() - {*about.values()}
-            lost += [f"line {number}" for number, names in about.items() if names is None][len(back) :]
-            repaired = TeamFileContents(contents.envelopes, before | whole)
+            restored = intact_committed.keys() - intact.keys() - {*names_by_line.values()}
+            lost += [f"line {number}" for number, names in names_by_line.items() if names is None][len(restored) :]
+            repaired = TeamFileContents(contents.envelopes, intact_committed | intact)
             yield Work(lambda: storage.replace(path, raw, encode_team_file(repaired)), terms.deadline)
         finally:
-            run_after_abandoned_calls(held.close)
+            run_after_abandoned_calls(locks.close)
             self._writing.release()
         self.forget()
         return lost
@@ -198,13 +204,13 @@ class TeamAccess:
             ConflictError: there is one.
         """
         path = self.path
-        held = yield from self._acquire_write_lock(path, terms)
+        locks = yield from self._acquire_write_lock(path, terms)
         try:
             # first: once there is a team, this is not done again
             yield Work(lambda: storage.configure_union_merge(path), terms.deadline)
             yield Work(lambda: storage.replace(path, None, encode_team_file(contents)), terms.deadline)
         finally:
-            run_after_abandoned_calls(held.close)
+            run_after_abandoned_calls(locks.close)
             self._writing.release()
 
     def remember(self, terms: Terms) -> Flow[None]:
@@ -213,11 +219,11 @@ class TeamAccess:
         """
         yield from self._remember(self.path, (yield from self.read(terms)), terms)
 
-    def identities(self, terms: Terms, make: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
+    def identities(self, terms: Terms, generate: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
         """This user's identities; there is at least one.
 
         Args:
-            make: makes one, which is stored, if there is none.
+            generate: makes one, which is stored, if there is none.
 
         Raises:
             NotFoundError: there is none.
@@ -231,8 +237,8 @@ class TeamAccess:
             return found
         store = yield from self._store(terms)
         key = yield from store.get(IDENTITY, terms)
-        if key is None and make is not None:
-            yield from store.set(IDENTITY, make(), terms, PLAIN)
+        if key is None and generate is not None:
+            yield from store.set(IDENTITY, generate(), terms, PLAIN)
             key = yield from store.get(IDENTITY, terms)
         if key is None:
             raise NotFoundError(
@@ -305,14 +311,14 @@ class TeamAccess:
         return self._trusted_key is not None and self._trusted_key not in keys
 
     def _remember(self, path: str, opened: OpenTeam, terms: Terms) -> Flow[None]:
-        present, *before = opened.keys
-        if self._settings.team_identity_file or self._trusted_key == present:
+        current, *previous = opened.keys
+        if self._settings.team_identity_file or self._trusted_key == current:
             return  # a machine without a store of its own, or nothing new
         store = yield from self._store(terms)
-        if before:
-            yield from store.set(_previous_keys_ref(path), Secret(" ".join(before)), terms, PLAIN)
-        yield from store.set(_trusted_key_ref(path), Secret(present), terms, PLAIN)
-        self._trusted_key = present
+        if previous:
+            yield from store.set(_previous_keys_ref(path), Secret(" ".join(previous)), terms, PLAIN)
+        yield from store.set(_trusted_key_ref(path), Secret(current), terms, PLAIN)
+        self._trusted_key = current
 
     def _recall(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """Read one of the team's records from this user's own store."""

@@ -151,8 +151,8 @@ class TeamAdmin:
         def change(opened: OpenTeam) -> tuple[TeamFileContents, None]:
             members = opened.members()
             if members.pop(name, None) is None:
-                near = suggest_name(name, members)
-                hint = f"did you mean `{near}`?" if near else "run `fw team list` to see the members"
+                suggestion = suggest_name(name, members)
+                hint = f"did you mean `{suggestion}`?" if suggestion else "run `fw team list` to see the members"
                 raise NotFoundError(f"{name} is not a member", hint=hint, store=STORE)
             if not members:
                 raise ArgumentValueError(
@@ -223,12 +223,12 @@ def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
     """
     public = opened.members()[leaving].public
     contents = _record_member(opened.book, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))
-    after = new_key()
-    keys = {compute_key_id(after): after, **opened.keys}
+    key = new_key()
+    keys = {compute_key_id(key): key, **opened.keys}
     lines = {}
-    for names, several in contents.lines.items():
+    for names, entry_lines in contents.lines.items():
         lines[names] = tuple(
-            _reencrypt(opened, line, after) if opened.uses_current_key(line) else line for line in several
+            _reencrypt(opened, line, key) if opened.uses_current_key(line) else line for line in entry_lines
         )
     members = [line for name, line in opened.members().items() if name != leaving]
     return encrypt_keys_to_members(TeamFileContents((), lines), keys.values(), members)
@@ -254,15 +254,17 @@ def _build_status(path: str, opened: OpenTeam) -> TeamStatus:
     former = [line for lines in people.values() for line in lines if line.gone]
     known = {key for line in members for key in line.publics}
     # whoever came back with a new key may have lost the former one
-    ended = [line for names, lines in people.items() if lines for line in opened.book.lines[names] if line.gone]
-    left = max((line.at for line in ended if not (line.publics and known.issuperset(line.publics))), default="")
+    removals = [line for names, lines in people.items() if lines for line in opened.book.lines[names] if line.gone]
+    last_removal = max(
+        (line.at for line in removals if not (line.publics and known.issuperset(line.publics))), default=""
+    )
     exposed, conflicts = [], []
     for names in sorted(names for names in opened.book.lines if len(names) == 2):
         lines = [line for line in _list_current_lines(opened, names) if not line.gone]
-        is_sure = all(map(opened.uses_current_key, lines))
-        if len(lines) > 1 or not is_sure:
+        is_trusted = all(map(opened.uses_current_key, lines))
+        if len(lines) > 1 or not is_trusted:
             conflicts.append((Ref(*names), sorted({line.by for line in lines})))
-        if not is_sure or any(line.at <= left for line in lines):
+        if not is_trusted or any(line.at <= last_removal for line in lines):
             exposed.append(Ref(*names))
     return TeamStatus(path, opened.find_own_name(), members, former, exposed, conflicts, opened.list_damage())
 

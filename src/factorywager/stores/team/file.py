@@ -143,8 +143,8 @@ def join_keys(publics: Sequence[str]) -> str:
 
 def link_to_predecessors(before: Iterable[TeamLine], line: TeamLine) -> TeamLine:
     """Give a line a new ID, and list the IDs of the lines that it replaces."""
-    earlier = [identity for each in before for identity in (each.identity, *each.replaces)]
-    return line._replace(identity=os.urandom(6).hex(), replaces=tuple(dict.fromkeys(earlier))[:_MAX_REPLACED])
+    replaced_ids = [identity for each in before for identity in (each.identity, *each.replaces)]
+    return line._replace(identity=os.urandom(6).hex(), replaces=tuple(dict.fromkeys(replaced_ids))[:_MAX_REPLACED])
 
 
 # --- text ---------------------------------------------------------------------------------------
@@ -230,14 +230,14 @@ def _build_plain_fields(line: TeamLine) -> dict[str, Any]:
         {"member": line.names[0]} if len(line.names) == 1 else dict(zip(Ref._fields, line.names, strict=True))
     )
     fields |= {"by": line.by, "at": line.at, "made": line.made}
-    fields |= {word: value for word in ("expires", "public", "gone") if (value := getattr(line, word))}
+    fields |= {field: value for field in ("expires", "public", "gone") if (value := getattr(line, field))}
     return fields | {"identity": line.identity, "replaces": list(line.replaces), "key": line.key}
 
 
 def _parse_line(fields: dict[str, Any]) -> TeamLine:
-    sealed, replaces = b64decode(fields.pop("sealed"), validate=True), fields.pop("replaces")
+    ciphertext, replaces = b64decode(fields.pop("sealed"), validate=True), fields.pop("replaces")
     names = (fields.pop("member"),) if "member" in fields else Ref.of(fields.pop("service"), fields.pop("name"))
-    line = TeamLine(tuple(names), **fields, replaces=tuple(replaces), sealed=sealed)
+    line = TeamLine(tuple(names), **fields, replaces=tuple(replaces), sealed=ciphertext)
     texts = (*line.names, line.by, line.at, line.made, line.identity, line.key, *line.replaces)
     if not all(isinstance(text, str) for text in (*texts, line.expires or "", line.public or "")):
         raise ValueError

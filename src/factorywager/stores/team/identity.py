@@ -56,12 +56,12 @@ class TeamIdentity(NamedTuple):
             return _open_with_plugin(envelope, self.load())
         age = _import_pyrage()
         try:
-            opened: bytes = age.decrypt(envelope, [self.load()])
+            plaintext: bytes = age.decrypt(envelope, [self.load()])
         except age.DecryptError as error:
             if "matching" in str(error):  # rage's `DecryptError::NoMatchingKeys`; pyrage has one class for all
                 return None
             raise make_damage_error(f"the keys in {FILE} are damaged") from None
-        return opened
+        return plaintext
 
 
 def generate_identity() -> Secret:
@@ -125,7 +125,7 @@ def check_public_keys(text: str, where: str = "the member's key") -> str:
     """
     from ...formats.age.recipients import read_recipients
 
-    return "\n".join(map(str, read_recipients(text, where, most_rsa_bits=MAX_RSA_BITS)))
+    return "\n".join(map(str, read_recipients(text, where, max_rsa_bits=MAX_RSA_BITS)))
 
 
 def needs_plugin(public: str) -> bool:
@@ -140,8 +140,8 @@ def encrypt_envelope(text: bytes, publics: Mapping[str, str]) -> bytes:
         UnavailableError: a key's plugin is not installed, or fails.
     """
     if not any(map(needs_plugin, publics)):
-        sealed: bytes = _import_pyrage().encrypt(text, [_parse_age_recipient(public) for public in publics])
-        return sealed
+        ciphertext: bytes = _import_pyrage().encrypt(text, [_parse_age_recipient(public) for public in publics])
+        return ciphertext
     from ...formats.age.file import encrypt
     from ...formats.age.keys import Recipient
     from ...formats.age.plugins import PluginRecipient

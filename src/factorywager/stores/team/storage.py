@@ -43,10 +43,10 @@ def find(place: str) -> str:
 
 def format_store_name(directory: str) -> str:
     """The value of ``--store`` that opens the team file of a project's directory from the current one."""
-    here = os.path.join(os.getcwd(), "")
+    cwd = os.path.join(os.getcwd(), "")
     paths = (os.path.join(each, FILE) for each in list_search_path(directory))
     path = next(filter(os.path.lexists, paths), os.path.join(directory, FILE))
-    return STORE if here.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
+    return STORE if cwd.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
 
 
 def read(path: str) -> bytes:
@@ -92,24 +92,24 @@ def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
         deadline=deadline,
         busy="another process did not finish writing the team file",
         hint="try again, or increase the timeout (timeout=)",
-        failures=_FAILURES,
+        errors=_FAILURES,
     )
-    held = ExitStack()
-    held.callback((yield from acquire(f"{directory}{os.sep}{_digest(file)}.lock")).close)
+    locks = ExitStack()
+    locks.callback((yield from acquire(f"{directory}{os.sep}{_digest(file)}.lock")).close)
     try:
         while os.name != "nt" and os.path.exists(file):
             with ExitStack() as found:
                 latest = yield from acquire(file, makes=False)
                 found.callback(latest.close)
                 if latest.is_current:
-                    held.push(found.pop_all())
+                    locks.push(found.pop_all())
                     break
     except (NotFoundError, PlatformError):
         pass  # it is gone, or on a file system without locks: `replace` notices a change by another program
     except BaseException:
-        held.close()
+        locks.close()
         raise
-    return held
+    return locks
 
 
 def replace(path: str, before: bytes | None, after: bytes) -> None:

@@ -38,7 +38,7 @@ class TeamStore:
     Args:
         place: the file or its directory; empty for the nearest one above the current directory.
         settings: where the file of an identity is looked up; this process's if none are given.
-        keeper: chooses the user's own store, which keeps the identity; by default the operating system's, else the
+        key_store: chooses the user's own store, which keeps the identity; by default the operating system's, else the
             vault.
 
     .. versionadded:: 1.4
@@ -48,12 +48,14 @@ class TeamStore:
     lasting = True
     keeps_expiry = True
 
-    def __init__(self, place: str = "", settings: Settings | None = None, *, keeper: Callable[[], StoreChoice]) -> None:
+    def __init__(
+        self, place: str = "", settings: Settings | None = None, *, key_store: Callable[[], StoreChoice]
+    ) -> None:
         from ...model.settings import Settings
 
         settings = settings or Settings.current()
 
-        self._access = TeamAccess(place, settings, keeper)
+        self._access = TeamAccess(place, settings, key_store)
         self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
 
     def close(self) -> None:
@@ -77,8 +79,8 @@ class TeamStore:
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         if ref.service == VAULT:
-            store, own = yield from self._access.locate_record_key(ref, terms)
-            return (yield from store.get(own, terms))
+            store, key_ref = yield from self._access.locate_record_key(ref, terms)
+            return (yield from store.get(key_ref, terms))
         opened = yield from self._access.read(terms)
         line = _find_line(opened, ref)
         if line is None:
@@ -88,8 +90,8 @@ class TeamStore:
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         if ref.service == VAULT:
-            store, own = yield from self._access.locate_record_key(ref, terms)
-            yield from store.set(own, value, terms, options)
+            store, key_ref = yield from self._access.locate_record_key(ref, terms)
+            yield from store.set(key_ref, value, terms, options)
         else:
             yield from self.set_many(ref.service, {ref.name: value}, terms, options)
 
@@ -99,8 +101,8 @@ class TeamStore:
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         if ref.service == VAULT:
-            store, own = yield from self._access.locate_record_key(ref, terms)
-            return (yield from store.delete(own, terms))
+            store, key_ref = yield from self._access.locate_record_key(ref, terms)
+            return (yield from store.delete(key_ref, terms))
         return (yield from self._access.write(lambda opened: _remove_entries(opened, [ref]), terms))
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
@@ -177,15 +179,15 @@ class TeamStore:
                 line = before[name] = _find_line(opened, Ref(service, name))
                 if (None if line is None else line.identity) != revision:
                     raise revised(STORE, Ref(service, name))
-            lines, me = [], opened.find_own_name()
+            lines, author = [], opened.find_own_name()
             for name, (value, _) in changes.items():
                 line = before[name]
                 if value is not None:
                     with value.bytes as view:
-                        new = TeamLine((service, name), by=me, expires=None if line is None else line.expires)
+                        new = TeamLine((service, name), by=author, expires=None if line is None else line.expires)
                         lines.append(opened.build_replacement(new, view))
                 elif line is not None:
-                    lines.append(opened.build_replacement(TeamLine((service, name), by=me, gone=True)))
+                    lines.append(opened.build_replacement(TeamLine((service, name), by=author, gone=True)))
             written = {line.names[1]: line.identity for line in lines if not line.gone}
             return opened.book.with_lines(lines), {name: written.get(name) for name in changes}
 
@@ -215,16 +217,18 @@ class TeamStore:
 
         seen: tuple[bytes, Snapshot] = (b"", {})
 
-        def look() -> Flow[Snapshot]:
+        def take_snapshot() -> Flow[Snapshot]:
             nonlocal seen
             opened = yield from self._access.read(Terms(Deadline(terms.deadline.seconds), terms.interactive))
             if opened.raw != seen[0]:
-                standing = {ref: opened.current_lines(ref) for ref in _list_refs(opened, service)}
-                revisions = {ref: int(lines[0].identity, 16) for ref, lines in standing.items() if not lines[0].gone}
+                current_lines = {ref: opened.current_lines(ref) for ref in _list_refs(opened, service)}
+                revisions = {
+                    ref: int(lines[0].identity, 16) for ref, lines in current_lines.items() if not lines[0].gone
+                }
                 seen = opened.raw, revisions
             return seen[1]
 
-        watch = SnapshotWatch(STORE, look)
+        watch = SnapshotWatch(STORE, take_snapshot)
         yield from watch.start()
         return watch
 
@@ -282,15 +286,15 @@ def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
 
 def _put_values(opened: OpenTeam, service: str, values: Mapping[str, Secret], options: Options) -> TeamFileContents:
     expires = None if options.expires is None else options.expires.isoformat()
-    lines, me = [], opened.find_own_name()
+    lines, author = [], opened.find_own_name()
     for name, value in values.items():
         with value.bytes as view:
-            lines.append(opened.build_replacement(TeamLine((service, name), by=me, expires=expires), view))
+            lines.append(opened.build_replacement(TeamLine((service, name), by=author, expires=expires), view))
     return opened.book.with_lines(lines)
 
 
 def _remove_entries(opened: OpenTeam, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
     existing = [ref for ref in refs if (lines := opened.current_lines(ref)) and not lines[0].gone]
-    me = opened.find_own_name() if existing else ""
-    gone = [opened.build_replacement(TeamLine(tuple(ref), by=me, gone=True)) for ref in existing]
+    author = opened.find_own_name() if existing else ""
+    gone = [opened.build_replacement(TeamLine(tuple(ref), by=author, gone=True)) for ref in existing]
     return opened.book.with_lines(gone), bool(existing)

@@ -135,12 +135,12 @@ class VaultAccess:
             if self._openings != openings and self._opened is not None and not moving:
                 return True  # another caller has opened it meanwhile, perhaps the first of a thousand
             while True:
-                was_there = self._was_opened
+                was_opened = self._was_opened
                 current: CurrentHeader | None = yield Work(self.home.read, terms.deadline)
                 if current is None:
-                    if self._was_opened and not was_there:
+                    if self._was_opened and not was_opened:
                         continue  # another caller has made it since
-                    if was_there:
+                    if was_opened:
                         raise UnavailableError.for_now(
                             f"the vault in {self.home.path} disappeared while it was open",
                             hint="mount its directory again, or restore it from a backup",

@@ -185,11 +185,11 @@ def make_exists_error(path: str) -> ConflictError:
 def _seconds_left(header: VaultHeader) -> float | None:
     if header.mode is not Mode.PASSPHRASE:
         return None
-    kept = kernel_keyring.find(header)
-    if kept is None:
+    cached = kernel_keyring.find(header)
+    if cached is None:
         return None
-    kept.master.wipe()
-    return kept.seconds
+    cached.master.wipe()
+    return cached.seconds
 
 
 def _size(path: str) -> int:

@@ -86,18 +86,18 @@ class DryRunVaultAdmin(VaultAdmin):
             return
         home, database = self._access.home.path, self._access.home.file(header.database)
 
-        def look() -> None:
+        def check() -> None:
             check_writable(database, FAILURES)
             check_can_make_directory(home, FAILURES)  # for the engine's journal
 
-        yield Work(look, terms.deadline)
+        yield Work(check, terms.deadline)
 
     def _open_header(self, terms: Terms, *, moving: bool = False) -> Flow[VaultHeader | None]:
         """The header of the vault, which the key is known to open; ``None`` if there is no vault."""
         if not (yield from self._access.open(terms, moving=moving)):
             return None
-        in_force = yield Work(self._access.home.read, terms.deadline)
-        header: VaultHeader = in_force.header
+        current = yield Work(self._access.home.read, terms.deadline)
+        header: VaultHeader = current.header
         return header
 
     def _check_create(self, mode: Mode, terms: Terms, ask: PassphrasePrompt | None) -> Flow[None]:

@@ -134,12 +134,12 @@ class VaultEngine:
     def _verify(self, identity: str) -> VaultEngine:
         try:
             # An empty file opens as a new database with any key; only our own marks show that it is a vault.
-            marks = self.value("pragma application_id"), self.value("pragma user_version")
-            if marks != (_APPLICATION, _SCHEMA_VERSION):
-                if marks[0] == _APPLICATION and marks[1] > _SCHEMA_VERSION:
+            ids = self.value("pragma application_id"), self.value("pragma user_version")
+            if ids != (_APPLICATION, _SCHEMA_VERSION):
+                if ids[0] == _APPLICATION and ids[1] > _SCHEMA_VERSION:
                     from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
 
-                    StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(marks[1], STORE)
+                    StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(ids[1], STORE)
                 raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)
             if self.value("select identity from vault") != identity:
                 raise CorruptError(f"{self.path} belongs to a different vault", hint=REPAIR_HINT, store=STORE)
@@ -251,13 +251,13 @@ class BusyHandler:
         self.deadline = deadline
         self.allows_fork = False  # whether this process may fork while it waits
 
-    def __call__(self, tries: int) -> bool:
+    def __call__(self, attempts: int) -> bool:
         if self.deadline.passed:
             return False
         import random  # 3 ms at start-up, for a rare case
 
         # soon, because a commit takes less than a millisecond, and not all processes at the same moment
-        pause = min(_MAX_BACKOFF, 0.0002 * (tries + 1)) * (0.5 + random.random())  # noqa: S311
+        pause = min(_MAX_BACKOFF, 0.0002 * (attempts + 1)) * (0.5 + random.random())  # noqa: S311
         if not (self.allows_fork and fork_guard.outermost):
             time.sleep(pause)
             return True

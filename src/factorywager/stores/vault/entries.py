@@ -58,14 +58,14 @@ class VaultEntries:
         wanted = None if names is None else set(names)
         if wanted is not None and not wanted:
             return PartialValues()
-        asked = () if wanted is None or len(wanted) > _MAX_QUERY_NAMES else tuple(wanted)
-        only = f" and e.name in ({','.join('?' * len(asked))})" if asked else ""
+        query_names = () if wanted is None or len(wanted) > _MAX_QUERY_NAMES else tuple(wanted)
+        name_filter = f" and e.name in ({','.join('?' * len(query_names))})" if query_names else ""
         # always one statement, so that the values are a consistent snapshot
         rows = self._engine.execute(
             "select e.name, e.revision, v.sealed, e.expires from entries e left join versions v"  # noqa: S608 - only question marks
             " on v.service = e.service and v.name = e.name and v.revision = e.revision"
-            f" where e.service = ?{only} order by e.name",
-            (service, *asked),
+            f" where e.service = ?{name_filter} order by e.name",
+            (service, *query_names),
         )
         found: PartialValues[Secret] = PartialValues()
         for name, *row in rows:
@@ -227,18 +227,24 @@ class VaultEntries:
         )
         if not rows:
             return  # another program has just deleted the entry
-        present, number, now = rows[0]
-        moment, last = to_microseconds(since) or now, number + len(former)
+        current_revision, number, now = rows[0]
+        timestamp, last = to_microseconds(since) or now, number + len(former)
         self._engine.execute(
             "update versions set number = ?, written = ? where service = ? and name = ? and revision = ?",
-            (last, moment, *ref, present),
+            (last, timestamp, *ref, current_revision),
         )
-        self._engine.execute("update entries set modified = ? where service = ? and name = ?", (moment, *ref))
-        for at, (value, written) in enumerate(former, number):
+        self._engine.execute("update entries set modified = ? where service = ? and name = ?", (timestamp, *ref))
+        for version_number, (value, written) in enumerate(former, number):
             revision = self._next_revision()
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, at, revision, to_microseconds(written) or moment, self._encrypt(ref, revision, value)),
+                (
+                    *ref,
+                    version_number,
+                    revision,
+                    to_microseconds(written) or timestamp,
+                    self._encrypt(ref, revision, value),
+                ),
             )
         self._prune(ref, last)
 
@@ -338,12 +344,12 @@ def _is_derived_key(ref: Ref) -> bool:
     return ref.name.rpartition("/")[2] == RECORDS and ref.service in (VAULT, TEAM)
 
 
-def to_microseconds(moment: datetime | None) -> int | None:
-    if moment is None:
+def to_microseconds(timestamp: datetime | None) -> int | None:
+    if timestamp is None:
         return None
     from datetime import UTC, datetime, timedelta
 
-    return (moment - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(microseconds=1)
+    return (timestamp - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(microseconds=1)
 
 
 def from_optional_microseconds(microseconds: int | None) -> datetime | None:

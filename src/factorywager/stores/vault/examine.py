@@ -27,11 +27,11 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
     try:
         status = yield from VaultAdmin(access).status(terms)
         findings.append(Diagnosis("ok", "path", status.path))
-        aside = header_copies.find_damaged_folder(access.home)
-        if aside is not None:
+        damaged_folder = header_copies.find_damaged_folder(access.home)
+        if damaged_folder is not None:
             hint = "delete it once you have recovered all your secrets"
             findings.append(
-                Diagnosis("note", "damaged files", f"{aside} contains the files replaced by a repair", hint)
+                Diagnosis("note", "damaged files", f"{damaged_folder} contains the files replaced by a repair", hint)
             )
         if not status.exists:
             findings.append(
@@ -62,12 +62,12 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
         StoreError: the vault cannot be opened.
     """
 
-    def look(entries: VaultEntries) -> tuple[list[str], list[LostValue]]:
+    def scan(entries: VaultEntries) -> tuple[list[str], list[LostValue]]:
         damage = list(entries.list_damage())
         return damage, [] if damage else [*entries.list_lost()]
 
-    nothing: tuple[list[str], list[LostValue]] = ([], [])
-    damage, lost = yield from access.read(look, terms, nothing)
+    empty: tuple[list[str], list[LostValue]] = ([], [])
+    damage, lost = yield from access.read(scan, terms, empty)
     if (yield Work(lambda: header_copies.is_damaged(access.home), terms.deadline)):
         damage.append("the spare copy of the vault's header is damaged")
     return [
@@ -78,8 +78,8 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
 
 def _examine_stray_databases(home: VaultDirectory) -> list[Diagnosis]:
     """Report databases other than the current one."""
-    in_force = home.read()
-    names = [] if in_force is None else strays.find_strays(home, in_force.header)
+    current = home.read()
+    names = [] if current is None else strays.find_strays(home, current.header)
     return [
         Diagnosis(
             "note",

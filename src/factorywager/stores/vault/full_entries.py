@@ -45,7 +45,7 @@ class FullVaultEntries(VaultEntries):
         from tempfile import SpooledTemporaryFile, gettempdir
 
         spool = SpooledTemporaryFile(_MAX_SPOOL_MEMORY)  # noqa: SIM115 - `_read_spool` closes it
-        places: list[_SpooledEntry] = []
+        spooled: list[_SpooledEntry] = []
         try:
             with self._engine.reading():
                 rows = self._engine.execute(
@@ -54,7 +54,7 @@ class FullVaultEntries(VaultEntries):
                 for service, name, created, expires, revision in rows:
                     ref = Ref(service, name)
                     values = [self._spool_row(row, spool) for row in self._versions(ref)]
-                    places.append(_SpooledEntry(ref, created, expires, revision, values))
+                    spooled.append(_SpooledEntry(ref, created, expires, revision, values))
             spool.seek(0)
         except OSError as error:
             spool.close()
@@ -62,7 +62,7 @@ class FullVaultEntries(VaultEntries):
         except BaseException:
             spool.close()
             raise
-        return self._read_spool(spool, places)
+        return self._read_spool(spool, spooled)
 
     def get_full(self, ref: Ref) -> FullEntry | None:
         """One entry; ``None`` if it is absent."""
@@ -74,32 +74,32 @@ class FullVaultEntries(VaultEntries):
         created, expires, revision = rows[0]
         return self._build_full_entry(ref, created, expires, revision, self._versions(ref))
 
-    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction) -> None:
+    def merge_entries(self, incoming: Sequence[FullEntry], decide: MergeFunction) -> None:
         """See `TransfersFullEntries.merge_entries`."""
-        for each in given:
-            made = decide(self.get_full(each.ref), each)
-            if made is not None:
-                self.put(made)
+        for each in incoming:
+            merged = decide(self.get_full(each.ref), each)
+            if merged is not None:
+                self.put(merged)
 
-    def put(self, whole: FullEntry) -> None:
+    def put(self, entry: FullEntry) -> None:
         """Replace an entry with this one, including its dates and versions."""
-        ref, now = whole.ref, time.time_ns() // 1000
+        ref, now = entry.ref, time.time_ns() // 1000
         number = self._engine.value(
             "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
         )  # no number is used twice
         self._engine.execute("delete from versions where service = ? and name = ?", ref)
-        assert whole.present is not None
+        assert entry.present is not None
         revision = written = 0
-        for at, each in enumerate((*whole.former, whole.present), number + 1):
+        for version_number, each in enumerate((*entry.former, entry.present), number + 1):
             revision, written = self._next_revision(), to_microseconds(each.written) or now
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, at, revision, written, self._encrypt(ref, revision, each.value)),
+                (*ref, version_number, revision, written, self._encrypt(ref, revision, each.value)),
             )
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?4, ?5, ?6)"
             " on conflict do update set created = ?3, modified = ?4, expires = ?5, revision = ?6",
-            (*ref, to_microseconds(whole.created) or written, written, to_microseconds(whole.expires), revision),
+            (*ref, to_microseconds(entry.created) or written, written, to_microseconds(entry.expires), revision),
         )
 
     # --- within -------------------------------------------------------------------------------
@@ -114,13 +114,13 @@ class FullVaultEntries(VaultEntries):
             return []
 
     def _spool_row(self, row: tuple[Any, ...], spool: IO[bytes]) -> tuple[int, int, int]:
-        revision, written, sealed = row
-        spool.write(sealed)
-        return revision, written, len(sealed)
+        revision, written, ciphertext = row
+        spool.write(ciphertext)
+        return revision, written, len(ciphertext)
 
-    def _read_spool(self, spool: IO[bytes], places: Sequence[_SpooledEntry]) -> Iterator[FullEntry]:
+    def _read_spool(self, spool: IO[bytes], spooled: Sequence[_SpooledEntry]) -> Iterator[FullEntry]:
         with spool:
-            for ref, created, expires, revision, values in places:
+            for ref, created, expires, revision, values in spooled:
                 rows = [(number, written, spool.read(size)) for number, written, size in values]
                 yield self._build_full_entry(ref, created, expires, revision, rows)
 
@@ -128,9 +128,9 @@ class FullVaultEntries(VaultEntries):
         self, ref: Ref, created: int, expires: int | None, revision: int, rows: Sequence[tuple[Any, ...]]
     ) -> FullEntry:
         found: dict[int, Former] = {}
-        for number, written, sealed in rows:
+        for number, written, ciphertext in rows:
             try:
-                found[number] = Former(self._decrypt(ref, number, sealed), from_microseconds(written))
+                found[number] = Former(self._decrypt(ref, number, ciphertext), from_microseconds(written))
             except CorruptError:
                 continue
         present = found.pop(revision, None)

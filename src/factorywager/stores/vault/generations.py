@@ -37,8 +37,8 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
     home = access.home
     yield Work(home.prepare, terms.deadline)
     access.keys.pin.check_new(mode)
-    blank, key = yield from access.keys.make(new_identity(), mode, terms, ask, after=None)
-    header, master = yield from _prepare_generation(access, blank, key, terms, made=False)
+    draft_header, key = yield from access.keys.make(new_identity(), mode, terms, ask, after=None)
+    header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=False)
     failed = False
 
     def work() -> bool:
@@ -88,17 +88,19 @@ def rekey(
         ConflictError: the new key would be the current one, or one that exists already.
     """
     while True:
-        before = yield from _open_current_header(access, terms)
-        yield Work(lambda: strays.reject_conflicting_copies(access.home, before), terms.deadline)  # noqa: B023
-        into = mode or before.mode
-        blank, key = yield from access.keys.make(before.vault, into, terms, ask, key_file=key_file, after=before)
-        header, master = yield from _prepare_generation(access, blank, key, terms, made=True)
+        old_header = yield from _open_current_header(access, terms)
+        yield Work(lambda: strays.reject_conflicting_copies(access.home, old_header), terms.deadline)  # noqa: B023
+        new_mode = mode or old_header.mode
+        draft_header, key = yield from access.keys.make(
+            old_header.vault, new_mode, terms, ask, key_file=key_file, after=old_header
+        )
+        header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=True)
         failed = False
 
         def work() -> list[VaultHeader]:
             nonlocal failed
             try:
-                return _replace(access, before, header, master, terms.deadline, progress)  # noqa: B023
+                return _replace(access, old_header, header, master, terms.deadline, progress)  # noqa: B023
             except BaseException:
                 failed = _discard_generation(access.home, header)  # noqa: B023
                 raise
@@ -115,7 +117,7 @@ def rekey(
             raise
         for old in stale:
             yield from access.keys.remove(old, terms)
-        access.keys.pin.record_change(into)
+        access.keys.pin.record_change(new_mode)
         yield from _adopt(access, header, master, terms)
         return
 
@@ -150,7 +152,7 @@ def repair(
 
 def _repair_generation(
     access: VaultAccess,
-    before: VaultHeader,
+    old_header: VaultHeader,
     key: LockedBuffer,
     master: LockedBuffer,
     terms: Terms,
@@ -160,26 +162,30 @@ def _repair_generation(
 ) -> Flow[RepairResult]:
     home = access.home
     if dry_run:
-        found = yield from _summarize_if_intact(access, before, master, terms)
-        return found or (yield Work(lambda: _dry_run_repair(home, before, master, terms.deadline), terms.deadline))
+        found = yield from _summarize_if_intact(access, old_header, master, terms)
+        return found or (yield Work(lambda: _dry_run_repair(home, old_header, master, terms.deadline), terms.deadline))
     access.close()
-    yield Work(lambda: salvage.repair_pages(home.file(before.database), master, terms.deadline), terms.deadline)
-    found = yield from _summarize_if_intact(access, before, master, terms)
+    yield Work(lambda: salvage.repair_pages(home.file(old_header.database), master, terms.deadline), terms.deadline)
+    found = yield from _summarize_if_intact(access, old_header, master, terms)
     if found is not None:
-        yield from header_copies.renew(access, before, terms)
+        yield from header_copies.renew(access, old_header, terms)
         return found
     identity = new_identity()
-    own = f"vault-{identity}.key" if before.key_file == f"vault-{before.generation}.key" else before.key_file
-    blank = before._replace(generation=identity, key_file=own)
+    key_file = (
+        f"vault-{identity}.key" if old_header.key_file == f"vault-{old_header.generation}.key" else old_header.key_file
+    )
+    draft_header = old_header._replace(generation=identity, key_file=key_file)
     # the same master key: what else it opens, as `ValueCipher.derive_records_key` does, must not be lost too
-    header, fresh = yield from _prepare_generation(access, blank, key, terms, made=False, master=_copy_key(master))
+    header, new_master = yield from _prepare_generation(
+        access, draft_header, key, terms, must_be_new=False, master=_copy_key(master)
+    )
 
     failed = False
 
     def work() -> RepairResult:
         nonlocal failed
         try:
-            return _rebuild(access, before, master, header, fresh, terms.deadline, progress)
+            return _rebuild(access, old_header, master, header, new_master, terms.deadline, progress)
         except BaseException:
             failed = _discard_generation(home, header)
             raise
@@ -190,9 +196,11 @@ def _repair_generation(
         if failed:  # see `rekey`
             yield from access.keys.withdraw(header, terms)
         raise
-    if before.mode is Mode.PASSPHRASE:
-        yield from access.keys.remove(before, terms)  # in the other modes the key stays, for the files that were moved
-    yield from _adopt(access, header, fresh, terms)
+    if old_header.mode is Mode.PASSPHRASE:
+        yield from access.keys.remove(
+            old_header, terms
+        )  # in the other modes the key stays, for the files that were moved
+    yield from _adopt(access, header, new_master, terms)
     return saved
 
 
@@ -211,7 +219,7 @@ def _summarize_if_intact(
         ReopenNeeded: it has another header now.
     """
 
-    def look() -> RepairResult | None:
+    def summarize() -> RepairResult | None:
         with access.borrow(terms.deadline) as opened:
             if any(opened.entries.list_damage()):
                 return None
@@ -224,7 +232,7 @@ def _summarize_if_intact(
     try:
         if not (yield from access.adopt(current, _copy_key(master), terms)):
             raise ReopenNeeded
-        found: RepairResult | None = yield Work(look, terms.deadline)
+        found: RepairResult | None = yield Work(summarize, terms.deadline)
     except CorruptError:
         return None
     return found
@@ -232,8 +240,8 @@ def _summarize_if_intact(
 
 def _rebuild(
     access: VaultAccess,
-    before: VaultHeader,
-    old: LockedBuffer,
+    old_header: VaultHeader,
+    old_master: LockedBuffer,
     header: VaultHeader,
     master: LockedBuffer,
     deadline: Deadline,
@@ -242,21 +250,21 @@ def _rebuild(
     """Copy the readable rows into the new generation and commit it, while writes to the old one are blocked."""
     home = access.home
     access.close()
-    with _open_pages(home, before, old, deadline) as database:
+    with _open_pages(home, old_header, old_master, deadline) as database:
         current = home.read()
-        if current is None or current.header != before:
+        if current is None or current.header != old_header:
             raise ReopenNeeded
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():
-                ciphers = ValueCipher(before.vault, old), ValueCipher(header.vault, master)
+                ciphers = ValueCipher(old_header.vault, old_master), ValueCipher(header.vault, master)
                 saved = salvage.recover_rows(database, ciphers[0], engine, ciphers[1], progress)
         finally:
             engine.close()
-        home.commit_over(header, before)
-    for name in (before.database, f"vault-{before.generation}.key", header_copies.format_copy_name(before)):
+        home.commit_over(header, old_header)
+    for name in (old_header.database, f"vault-{old_header.generation}.key", header_copies.format_copy_name(old_header)):
         header_copies.set_aside(home, name)
-    home.remove(before.generation)
+    home.remove(old_header.generation)
     return saved._replace(aside=header_copies.find_damaged_folder(home))
 
 
@@ -308,11 +316,11 @@ def _open_current_header(access: VaultAccess, terms: Terms) -> Flow[VaultHeader]
 
 def _prepare_generation(
     access: VaultAccess,
-    blank: VaultHeader,
+    draft_header: VaultHeader,
     key: LockedBuffer,
     terms: Terms,
     *,
-    made: bool,
+    must_be_new: bool,
     master: LockedBuffer | None = None,
 ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
     """Write a new generation's proposed header and its key, and wipe the key. Return the header and master key.
@@ -322,11 +330,11 @@ def _prepare_generation(
     """
     try:
         master = master or random_key()
-        header = wrap(blank, key, master)
+        header = wrap(draft_header, key, master)
         # The proposal first: if this process is killed, it shows the next rekey which key to remove.
         yield Work(lambda: access.home.propose(header), terms.deadline)
         try:
-            yield from access.keys.store(header, key, terms, made=made)
+            yield from access.keys.store(header, key, terms, made=must_be_new)
             store = access.keys.os_store() if header.mode is Mode.SEALED else None
             spare = yield from header_copies.build_spare_key(store, header, key, terms)
             yield Work(lambda: header_copies.write(access.home, header, spare, proposed=True), terms.deadline)

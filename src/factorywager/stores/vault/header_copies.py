@@ -85,10 +85,10 @@ def build_spare_key(
     if key is not None and header.mode is Mode.KEY_FILE and not os.path.isabs(header.key_file):
         raw = key.view
     elif key is not None and store is not None:
-        own = yield from _read_records_key(store, terms)
-        if own is not None:
-            raw = wrap(header, own, key).wrapped
-            own.wipe()
+        records_key = yield from _read_records_key(store, terms)
+        if records_key is not None:
+            raw = wrap(header, records_key, key).wrapped
+            records_key.wipe()
     spare = LockedBuffer(len(raw))
     spare.view[:] = raw
     return spare
@@ -141,13 +141,13 @@ def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
     names = os.listdir(home.path)
     databases = [name[:-3] for name in names if parse_generation(name) and name.endswith(".db")]
     # A proposal means that a generation is not committed yet; a first one may outlive a process that was killed.
-    ready = [name for name in databases if f"{name}.header" not in names] or (
+    committed = [name for name in databases if f"{name}.header" not in names] or (
         databases if "vault.header" in names else []
     )
-    if not ready:
+    if not committed:
         return None
     # A rekey that was killed may have left the generation before; nothing was written to that since.
-    latest = max(ready, key=lambda name: _read_mtime(home.file(f"{name}.db")))
+    latest = max(committed, key=lambda name: _read_mtime(home.file(f"{name}.db")))
     found = read(home, f"{latest}.copy")
     return None if found is None else found[0]
 
@@ -209,13 +209,13 @@ def recover_stored_key(
     )
     if found is None or found[0] != header or not len(found[1].view):
         return None
-    own = yield from _read_records_key(store, terms)
-    if own is None:
+    records_key = yield from _read_records_key(store, terms)
+    if records_key is None:
         return None
     try:
-        return unwrap(header._replace(wrapped=bytes(found[1].view)), own)
+        return unwrap(header._replace(wrapped=bytes(found[1].view)), records_key)
     finally:
-        own.wipe()
+        records_key.wipe()
 
 
 def set_aside(home: VaultDirectory, name: str) -> str | None:
@@ -245,10 +245,10 @@ def find_damaged_folder(home: VaultDirectory) -> str | None:
 
 
 def _read_records_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:
-    digits = yield from store.get(Ref(VAULT, RECORDS), terms)
-    if digits is None:
+    hex_key = yield from store.get(Ref(VAULT, RECORDS), terms)
+    if hex_key is None:
         return None
-    with digits.lease() as view:
+    with hex_key.lease() as view:
         return decode_hex_key(view)
 
 

@@ -107,8 +107,8 @@ class VaultDirectory:
         """
         if identity is None or self.identity() == identity:
             return
-        again = self.read()
-        if again is not None and again.identity == identity:
+        reread = self.read()
+        if reread is not None and reread.identity == identity:
             raise UnavailableError(
                 f"the file system reports inconsistent metadata for {self.file(_HEADER)}",
                 hint="move the vault to a local disk, and set FACTORYWAGER_HOME to its directory",
@@ -127,8 +127,8 @@ class VaultDirectory:
         data = bytearray(MAX_HEADER_SIZE)
         found = read_private(self.file(_HEADER), memoryview(data), FAILURES)
         if found is None:
-            lost = self._find_missing_header_error(path)
-            return None if lost is None else self._read_copy(None, lost)
+            missing_error = self._find_missing_header_error(path)
+            return None if missing_error is None else self._read_copy(None, missing_error)
         try:
             check_status(os.stat(path), path, FAILURES)
             current = CurrentHeader(decode_header(bytes(data[: found.st_size])), _identity(found))

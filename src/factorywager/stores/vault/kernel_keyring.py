@@ -56,12 +56,12 @@ def keep(header: VaultHeader, master: LockedBuffer, seconds: float) -> None:
         with_expiry.wipe()
     # The link displaces a key of the same description.
     linked = keyctl(_SET_TIMEOUT, serial, max(1, round(seconds))) == 0 and keyctl(_LINK, serial, _session()) == 0
-    number = ctypes.get_errno()
+    error_number = ctypes.get_errno()
     if not linked:
         keyctl(_REVOKE, serial)
     keyctl(_UNLINK, serial, _THREAD_KEYRING)
     if not linked:
-        raise _make_unavailable_error(number)
+        raise _make_unavailable_error(error_number)
 
 
 def require_linux() -> None:
@@ -97,16 +97,16 @@ def find(header: VaultHeader) -> CachedKey | None:
     if size != _PAYLOAD_BYTES:  # an earlier version's
         buffer.wipe()
         return None
-    expiry, of = _PAYLOAD_TRAILER.unpack(buffer.view[KEY_BYTES:])
-    left = expiry - time.time()
+    expiry, header_hash = _PAYLOAD_TRAILER.unpack(buffer.view[KEY_BYTES:])
+    remaining = expiry - time.time()
     # The stamp counts besides the kernel's timeout: an earlier version set that in a call of its own.
-    if not left > 0 or of != fingerprint(header):
+    if not remaining > 0 or header_hash != fingerprint(header):
         buffer.wipe()
-        if not left > 0:
+        if not remaining > 0:
             keyctl(_REVOKE, serial)
         return None
     buffer.shrink(KEY_BYTES)
-    return CachedKey(buffer, left)
+    return CachedKey(buffer, remaining)
 
 
 def forget(header: VaultHeader) -> bool:
@@ -142,11 +142,11 @@ def _add_key(description: bytes, payload: ctypes.Array[ctypes.c_char]) -> int:
     return serial
 
 
-def _make_unavailable_error(number: int) -> UnavailableError:
-    if number == errno.EDQUOT:
+def _make_unavailable_error(error_number: int) -> UnavailableError:
+    if error_number == errno.EDQUOT:
         return UnavailableError("your kernel keyring quota is full", hint="see keyctl(1)", store=STORE)
     return UnavailableError(
-        f"the kernel keyring is not available ({os.strerror(number).lower()})",
+        f"the kernel keyring is not available ({os.strerror(error_number).lower()})",
         hint="set FACTORYWAGER_VAULT_PASSPHRASE_FILE instead; containers often block the kernel keyring",
         store=STORE,
     )

@@ -83,9 +83,9 @@ class VaultKeys:
             NotFoundError: the key file, or the entry in the OS store, is missing.
         """
         if header.mode is Mode.PASSPHRASE:
-            kept: LockedBuffer | None = yield Work(lambda: self._find_cached_key(header, moving), terms.deadline)
-            if kept is not None:
-                return kept
+            cached: LockedBuffer | None = yield Work(lambda: self._find_cached_key(header, moving), terms.deadline)
+            if cached is not None:
+                return cached
         key, master = yield from self.open_with_wrapping_key(header, terms, moving=moving)
         key.wipe()
         return master
@@ -225,8 +225,8 @@ class VaultKeys:
         recorded = header.key_file if os.path.isabs(header.key_file) else self._home.file(header.key_file)
         configured = self.find_external_key_file()
         # A key file that the user has named is the only one: a vault that opens with another is not the user's.
-        only = configured and not moving and self.pin.is_enforced()
-        paths = [path for path in (configured, None if only else recorded) if path]
+        is_exclusive = configured and not moving and self.pin.is_enforced()
+        paths = [path for path in (configured, None if is_exclusive else recorded) if path]
         found, damage = False, None
         for path in paths:
             try:
@@ -245,12 +245,12 @@ class VaultKeys:
                     self.pin.warn(f"its key file is {recorded}, so {configured} is ignored")
                 return key, master
             key.wipe()
-        if not only and not os.path.isabs(header.key_file):
+        if not is_exclusive and not os.path.isabs(header.key_file):
             from .header_copies import recover_key_file
 
-            both = recover_key_file(self._home, header)
-            if both is not None:
-                return both
+            recovered = recover_key_file(self._home, header)
+            if recovered is not None:
+                return recovered
         if damage is not None:
             raise damage
         if not found:
@@ -273,8 +273,8 @@ class VaultKeys:
 
         if not moving:
             self.pin.check(header.mode)
-        kept = kernel_keyring.find(header)
-        return None if kept is None else kept.master
+        cached = kernel_keyring.find(header)
+        return None if cached is None else cached.master
 
     def _passphrase(self, terms: Terms) -> Secret:
         passphrase = self._passphrase_file()
@@ -295,9 +295,9 @@ class VaultKeys:
         yield passphrase
         yield from others
         path = self._home.settings.vault_passphrase_file
-        marked = read_passphrase_with_bom(path) if path else None
-        if marked is not None:
-            yield marked
+        with_bom = read_passphrase_with_bom(path) if path else None
+        if with_bom is not None:
+            yield with_bom
 
     def _from_new_passphrase(
         self, header: VaultHeader, ask: Callable[[], Secret | None], terms: Terms, after: VaultHeader | None
@@ -312,8 +312,8 @@ class VaultKeys:
         if passphrase.empty:
             raise ArgumentValueError("the new passphrase is empty", hint="use a passphrase of several words")
         if after is not None and after.mode is Mode.PASSPHRASE:
-            present = yield from _derive_passphrase_key(Secret(passphrase.bytes), after, terms)
-            if _can_open(after, present):
+            old_key = yield from _derive_passphrase_key(Secret(passphrase.bytes), after, terms)
+            if _can_open(after, old_key):
                 passphrase.wipe()
                 raise ConflictError(
                     "the new passphrase is the same as the current one",
@@ -327,23 +327,23 @@ class VaultKeys:
         os_store, ref = self.os_store(), Ref(VAULT, header.entry)
         damage = None
         try:
-            digits = yield from os_store.get(ref, terms)
+            hex_key = yield from os_store.get(ref, terms)
         except CorruptError as error:  # a store that is damaged itself
-            digits, damage = None, error
-        if digits is None:
+            hex_key, damage = None, error
+        if hex_key is None:
             from .header_copies import recover_stored_key
 
-            copied = yield from recover_stored_key(self._home, os_store, header, terms)
-            if copied is not None:
+            recovered = yield from recover_stored_key(self._home, os_store, header, terms)
+            if recovered is not None:
                 with suppress(StoreError):  # it is enough to open the vault now
-                    yield from self.store(header, copied, terms, made=False)
-                return copied
+                    yield from self.store(header, recovered, terms, made=False)
+                return recovered
             raise damage or NotFoundError(
                 f"the vault's key ({ref}) was not found in the {os_store.name} store",
                 hint="the vault cannot be opened without it; restore it, or log in as the user who has it",
                 store=STORE,
             )
-        with digits.lease() as view:
+        with hex_key.lease() as view:
             key = decode_hex_key(view)
         if key is None:
             raise CorruptError(

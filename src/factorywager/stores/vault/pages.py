@@ -55,8 +55,8 @@ class DamagedDatabase:
         self.damaged: set[int] = set()
         first = self._page(1)
         # the header's own count shows what was cut off
-        meant = int.from_bytes(first[28:32], "big") if 1 not in self.damaged else 0
-        self.count = max(count, min(meant, 1 << 26))
+        declared_count = int.from_bytes(first[28:32], "big") if 1 not in self.damaged else 0
+        self.count = max(count, min(declared_count, 1 << 26))
         self._pages_in_file = count
 
     def rows(self) -> Iterator[PageRow]:
@@ -82,20 +82,20 @@ class DamagedDatabase:
         if len(raw) < PAGE_SIZE:
             self.damaged.add(number)
             raw += bytes(PAGE_SIZE - len(raw))
-        right = repair_page(raw, number, self._key.view)
-        if right is None:
+        repaired = repair_page(raw, number, self._key.view)
+        if repaired is None:
             self.damaged.add(number)
-        return _decrypt_page(right or raw, number, self._key.view)
+        return _decrypt_page(repaired or raw, number, self._key.view)
 
     def _root(self, number: int) -> int | None:
         """The first page of the table that a page belongs to; ``None`` if that is not known."""
         for _ in range(self.count):
-            above = (number - 2) // _POINTER_MAP_INTERVAL * _POINTER_MAP_INTERVAL + 2
-            if number < 3 or above == number:
+            map_page = (number - 2) // _POINTER_MAP_INTERVAL * _POINTER_MAP_INTERVAL + 2
+            if number < 3 or map_page == number:
                 return None
-            at = 5 * (number - above - 1)
-            entry = self._page(above)[at : at + 5]
-            if above in self.damaged:
+            offset = 5 * (number - map_page - 1)
+            entry = self._page(map_page)[offset : offset + 5]
+            if map_page in self.damaged:
                 return None
             if entry[0] == _ROOT:
                 return number
@@ -109,62 +109,62 @@ class DamagedDatabase:
         if kind not in (_INDEX, _TABLE, _INNER):
             return
         first = start + (12 if kind == _INNER else 8)
-        for at in range(first, first + 2 * int.from_bytes(page[start + 3 : start + 5], "big"), 2):
+        for offset in range(first, first + 2 * int.from_bytes(page[start + 3 : start + 5], "big"), 2):
             try:
-                yield _parse_record(self._payload(page, int.from_bytes(page[at : at + 2], "big"), kind))
+                yield _parse_record(self._payload(page, int.from_bytes(page[offset : offset + 2], "big"), kind))
             except (IndexError, ValueError, KeyError, OverflowError):  # damaged
                 continue
 
-    def _payload(self, page: bytes, at: int, kind: int) -> bytes:
+    def _payload(self, page: bytes, offset: int, kind: int) -> bytes:
         """Return one row's bytes, including those in overflow pages."""
-        size, at = _read_varint(page, at + (4 if kind == _INNER else 0))
+        size, offset = _read_varint(page, offset + (4 if kind == _INNER else 0))
         if kind == _TABLE:
-            _, at = _read_varint(page, at)
-        most = _USABLE - 35 if kind == _TABLE else (_USABLE - 12) * 64 // 255 - 23
-        if size <= most:
-            return _slice_page(page, at, size)
-        least = (_USABLE - 12) * 32 // 255 - 23
-        here = least + (size - least) % (_USABLE - 4)
-        if here > most:
-            here = least
+            _, offset = _read_varint(page, offset)
+        max_local = _USABLE - 35 if kind == _TABLE else (_USABLE - 12) * 64 // 255 - 23
+        if size <= max_local:
+            return _slice_page(page, offset, size)
+        min_local = (_USABLE - 12) * 32 // 255 - 23
+        local_size = min_local + (size - min_local) % (_USABLE - 4)
+        if local_size > max_local:
+            local_size = min_local
         if size > self.count * _USABLE:
             raise ValueError
-        parts = [_slice_page(page, at, here)]
-        following = int.from_bytes(_slice_page(page, at + here, 4), "big")
-        left = size - here
+        parts = [_slice_page(page, offset, local_size)]
+        next_page = int.from_bytes(_slice_page(page, offset + local_size, 4), "big")
+        left = size - local_size
         while left > 0:
-            if not 2 < following <= self._pages_in_file:
+            if not 2 < next_page <= self._pages_in_file:
                 raise ValueError
-            more = self._page(following)
-            following = int.from_bytes(more[:4], "big")
-            parts.append(more[4 : 4 + min(left, _USABLE - 4)])
+            overflow = self._page(next_page)
+            next_page = int.from_bytes(overflow[:4], "big")
+            parts.append(overflow[4 : 4 + min(left, _USABLE - 4)])
             left -= len(parts[-1])
         return b"".join(parts)
 
 
-def _slice_page(page: bytes, at: int, size: int) -> bytes:
-    if at + size > _USABLE:
+def _slice_page(page: bytes, offset: int, size: int) -> bytes:
+    if offset + size > _USABLE:
         raise ValueError
-    return page[at : at + size]
+    return page[offset : offset + size]
 
 
-def _read_varint(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
     """A number of variable length, and where it ends."""
     found = 0
     for index in range(8):
-        byte = data[at + index]
+        byte = data[offset + index]
         found = found << 7 | byte & 0x7F
         if byte < 0x80:
-            return found, at + index + 1
-    return found << 8 | data[at + 8], at + 9
+            return found, offset + index + 1
+    return found << 8 | data[offset + 8], offset + 9
 
 
 def _parse_record(data: bytes) -> PageRow:
-    end, at = _read_varint(data, 0)
+    end, offset = _read_varint(data, 0)
     start = end
     row: list[Any] = []
-    while at < end:
-        kind, at = _read_varint(data, at)
+    while offset < end:
+        kind, offset = _read_varint(data, offset)
         if kind in (0, 8, 9):
             row.append(None if kind == 0 else kind - 8)
             continue
@@ -190,8 +190,8 @@ class _PageKeys(NamedTuple):
 
 def _derive_page_keys(nonce: bytes, number: int, key: bytes | memoryview) -> _PageKeys:
     counter = int.from_bytes(nonce[12:], "little") ^ number
-    made = _stream(key, counter, nonce, bytes(64))
-    return _PageKeys(made[:32], made[32:], (counter + 1 & 0xFFFFFFFF).to_bytes(4, "little") + nonce[:12])
+    keystream = _stream(key, counter, nonce, bytes(64))
+    return _PageKeys(keystream[:32], keystream[32:], (counter + 1 & 0xFFFFFFFF).to_bytes(4, "little") + nonce[:12])
 
 
 def _stream(key: bytes | memoryview, counter: int, nonce: bytes, data: bytes) -> bytes:
@@ -224,22 +224,25 @@ def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True)
         return raw
     factor = int.from_bytes(keys.tag[:_BLOCK], "little") & _CLAMP
     added = int.from_bytes(keys.tag[_BLOCK:], "little")
-    blocks = [int.from_bytes(text[at : at + _BLOCK], "little") + _BLOCK_MODULUS for at in range(0, len(text), _BLOCK)]
+    blocks = [
+        int.from_bytes(text[offset : offset + _BLOCK], "little") + _BLOCK_MODULUS
+        for offset in range(0, len(text), _BLOCK)
+    ]
     total = 0
     for block in blocks:
         total = (total + block) * factor % _PRIME
-    fitting = (total + added) % _BLOCK_MODULUS
-    if _is_burst(fitting ^ tag):
-        return text + fitting.to_bytes(_BLOCK, "little")
+    expected_tag = (total + added) % _BLOCK_MODULUS
+    if _is_burst(expected_tag ^ tag):
+        return text + expected_tag.to_bytes(_BLOCK, "little")
     inverse = pow(factor, -1, _PRIME)
     for wanted in range((tag - added) % _BLOCK_MODULUS, _PRIME, _BLOCK_MODULUS):  # a tag has lost the highest bits
         change = (wanted - total) % _PRIME
-        for at in range(len(blocks) - 1, -1, -1):
+        for offset in range(len(blocks) - 1, -1, -1):
             change = change * inverse % _PRIME
-            block = (blocks[at] + change) % _PRIME
-            if block >> 8 * _BLOCK == 1 and _is_burst(block ^ blocks[at]):
-                right = (block - _BLOCK_MODULUS).to_bytes(_BLOCK, "little")
-                return raw[: at * _BLOCK] + right + raw[(at + 1) * _BLOCK :]
+            block = (blocks[offset] + change) % _PRIME
+            if block >> 8 * _BLOCK == 1 and _is_burst(block ^ blocks[offset]):
+                repaired = (block - _BLOCK_MODULUS).to_bytes(_BLOCK, "little")
+                return raw[: offset * _BLOCK] + repaired + raw[(offset + 1) * _BLOCK :]
     return _guess_nonce(text, raw[-_BLOCK:], number, key) if guess else None
 
 
@@ -255,9 +258,9 @@ def _guess_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes
 
     if not any(tag):  # never written, or cut off
         return None
-    for at in range(_USABLE, len(text)):
+    for offset in range(_USABLE, len(text)):
         for byte in range(256):
-            tried = text[:at] + bytes((byte,)) + text[at + 1 :]
-            if Poly1305.generate_tag(_derive_page_keys(tried[_USABLE:], number, key).tag, tried) == tag:
-                return tried + tag
+            candidate = text[:offset] + bytes((byte,)) + text[offset + 1 :]
+            if Poly1305.generate_tag(_derive_page_keys(candidate[_USABLE:], number, key).tag, candidate) == tag:
+                return candidate + tag
     return None

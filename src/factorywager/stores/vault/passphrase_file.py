@@ -21,17 +21,17 @@ def read_passphrase_file(path: str) -> Secret:
         NotFoundError, AccessDeniedError, PlatformError: it is not there, others may use it, or it is not a file.
         ArgumentValueError: it is longer than a passphrase.
     """
-    passphrase, marked = _read(path)
-    if marked is not None:
-        marked.wipe()
+    passphrase, with_bom = _read(path)
+    if with_bom is not None:
+        with_bom.wipe()
     return passphrase
 
 
 def read_passphrase_with_bom(path: str) -> Secret | None:
     """Read a passphrase including its byte order mark, as version 1.3.8 did; ``None`` if the file has none."""
-    passphrase, marked = _read(path)
+    passphrase, with_bom = _read(path)
     passphrase.wipe()
-    return marked
+    return with_bom
 
 
 def list_other_unicode_forms(passphrase: Secret) -> list[Secret]:

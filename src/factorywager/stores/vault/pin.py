@@ -80,8 +80,8 @@ class KeyModePin:
         """Return whether the settings are enforced: they specify the mode, or the vault has matched them before."""
         if self._home.settings.vault_mode:
             return True
-        mark = self._marker_path()
-        return mark is not None and os.path.lexists(mark)
+        marker = self._marker_path()
+        return marker is not None and os.path.lexists(marker)
 
     def warn(self, finding: str) -> None:
         """Warn of a vault that contradicts the settings, and is opened because they are not enforced."""
@@ -93,18 +93,18 @@ class KeyModePin:
 
     def record_match(self, mode: Mode) -> None:
         """Record that the vault has matched the settings, if they restrict it. From now on they are enforced."""
-        mark = self._marker_path()
-        if mark is None or mode not in self.modes() or self.is_enforced():
+        marker = self._marker_path()
+        if marker is None or mode not in self.modes() or self.is_enforced():
             return
         with suppress(StoreError, OSError):  # a home that cannot be written to: the settings are not enforced there
-            make_directory(os.path.dirname(mark))
-            create_private(mark, b"")
+            make_directory(os.path.dirname(marker))
+            create_private(marker, b"")
 
     def record_change(self, mode: Mode) -> None:
         """Note that the user has made this vault, or has given it this mode: earlier modes do not count."""
-        mark = self._marker_path()
-        if mark is not None and mode not in self.modes():
-            discard(mark)
+        marker = self._marker_path()
+        if marker is not None and mode not in self.modes():
+            discard(marker)
         self.record_match(mode)
 
     def _marker_path(self) -> str | None:

@@ -68,22 +68,24 @@ class PageFile:
 
     def repair(self, key: LockedBuffer, deadline: Deadline) -> int:
         """Repair the pages that have a few wrong bytes, until the deadline. Return how many were repaired."""
-        found = lost = 0
+        repaired_count = failed_count = 0
         for number in range(1, self.count + 1):
             if deadline.passed:
                 break
             raw = self.read(number)
-            right = (
-                repair_page(raw, number, key.view, guess=lost < _MAX_FAILED_GUESSES) if len(raw) == PAGE_SIZE else None
+            repaired = (
+                repair_page(raw, number, key.view, guess=failed_count < _MAX_FAILED_GUESSES)
+                if len(raw) == PAGE_SIZE
+                else None
             )
-            if right is None:
-                lost += 1
-            elif right != raw:
-                self._file.xWrite(right, (number - 1) * PAGE_SIZE)
-                found += 1
-        if found:
+            if repaired is None:
+                failed_count += 1
+            elif repaired != raw:
+                self._file.xWrite(repaired, (number - 1) * PAGE_SIZE)
+                repaired_count += 1
+        if repaired_count:
             self._file.xSync(import_apsw().SQLITE_SYNC_FULL)
-        return found
+        return repaired_count
 
 
 @contextmanager
@@ -93,7 +95,7 @@ def lock_page_file(path: str, deadline: Deadline) -> Iterator[PageFile]:
     Raises:
         StoreError: it cannot be opened, or another process writes to it.
     """
-    apsw, busy, tries = import_apsw(), BusyHandler(deadline), 0
+    apsw, busy, attempts = import_apsw(), BusyHandler(deadline), 0
     with fork_guard:
         try:
             file = apsw.VFSFile("", path, [apsw.SQLITE_OPEN_MAIN_DB | apsw.SQLITE_OPEN_READWRITE, 0])
@@ -106,9 +108,9 @@ def lock_page_file(path: str, deadline: Deadline) -> Iterator[PageFile]:
                         file.xLock(level)
                         break
                     except apsw.BusyError:
-                        if not busy(tries):
+                        if not busy(attempts):
                             raise
-                        tries += 1
+                        attempts += 1
             yield PageFile(file)
         except apsw.Error as error:
             raise translate(error, path) from None
@@ -133,8 +135,8 @@ def repair_pages(path: str, master: LockedBuffer, deadline: Deadline) -> bool:
     finally:
         key.wipe()
     if pages:
-        places = "1 damaged page" if pages == 1 else f"{pages} damaged pages"
-        warn(f"repaired {places} in {path}; check this disk for errors", BestPracticeWarning)
+        description = "1 damaged page" if pages == 1 else f"{pages} damaged pages"
+        warn(f"repaired {description} in {path}; check this disk for errors", BestPracticeWarning)
     return pages > 0
 
 
@@ -166,19 +168,19 @@ def recover_rows(
     latest = 0
     for done, row in enumerate(source.rows(), 1):
         match row:
-            case (str(service), str(name), int(), int(revision), int(), bytes(sealed)):
+            case (str(service), str(name), int(), int(revision), int(), bytes(ciphertext)):
                 ref = Ref(service, name)
                 try:
-                    value = old.decrypt(ref, revision, sealed)
+                    value = old.decrypt(ref, revision, ciphertext)
                 except CorruptError:
                     continue
-                sealed = new.encrypt(ref, revision, value.view)
+                ciphertext = new.encrypt(ref, revision, value.view)
                 value.wipe()
                 engine.execute(
                     "insert into versions values (?, ?, ?, ?, ?, ?) on conflict do update set"
                     " revision = excluded.revision, written = excluded.written, sealed = excluded.sealed"
                     " where excluded.revision > revision",
-                    (*row[:5], sealed),
+                    (*row[:5], ciphertext),
                 )
                 latest = max(latest, revision)
                 progress(Progress("recovering secrets", done, max(done, source.count)))
@@ -195,10 +197,10 @@ def recover_rows(
                 latest = max(latest, revision)
     engine.execute("update vault set revision = ?", (latest + 1,))
     # Of an entry whose own row is lost, the last value is the current one, unless that may be lost as well.
-    present = "0" if source.may_lack_rows(_VERSIONS) else "revision"
+    current_revision = "0" if source.may_lack_rows(_VERSIONS) else "revision"
     engine.execute(
         "insert into entries select service, name, (select min(written) from versions o where o.service = v.service"  # noqa: S608 - one of two words
-        f" and o.name = v.name), written, null, {present} from versions v where (service, name) not in"
+        f" and o.name = v.name), written, null, {current_revision} from versions v where (service, name) not in"
         " (select service, name from entries) and number = (select max(number) from versions o"
         " where o.service = v.service and o.name = v.name)"
     )

@@ -72,8 +72,8 @@ class VaultStore:
         passphrase: PassphrasePrompt | None = None,
         settings: Settings | None = None,
     ) -> None:
-        place = VaultDirectory(home, settings)
-        self.access = VaultAccess(place, VaultKeys(place, os_store, passphrase))
+        directory = VaultDirectory(home, settings)
+        self.access = VaultAccess(directory, VaultKeys(directory, os_store, passphrase))
         self.on_created: Callable[[str], None] | None = None
 
     def __repr__(self) -> str:
@@ -125,14 +125,14 @@ class VaultStore:
         return self.access.read(lambda entries: entries.exists(ref), terms, False)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
-        nothing: dict[str, Secret] = {}
+        empty: dict[str, Secret] = {}
         try:
-            return (yield from self.access.read(lambda entries: entries.get_many(service, names), terms, nothing))
+            return (yield from self.access.read(lambda entries: entries.get_many(service, names), terms, empty))
         except CorruptError as error:
             if error.hint != REPAIR_HINT:
                 raise
         # one statement for all of them has met a damaged page
-        return (yield from self.access.read(lambda entries: entries.get_each(service, names), terms, nothing))
+        return (yield from self.access.read(lambda entries: entries.get_each(service, names), terms, empty))
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
         def action(entries: VaultEntries) -> None:
@@ -145,14 +145,14 @@ class VaultStore:
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[Sequence[str]]:
         def action(entries: VaultEntries) -> Sequence[str]:
-            there = []
+            existing = []
             for name, value in values.items():
                 ref = Ref(service, name)
                 if entries.exists(ref):
-                    there.append(name)
+                    existing.append(name)
                 else:
                     entries.set(ref, value, options.expires)
-            return there
+            return existing
 
         return self._write(action, terms)
 
@@ -240,10 +240,10 @@ class VaultStore:
             lambda entries: [*map(FullVaultEntries.of(entries).get_full, refs)], terms, [None] * len(refs)
         )
 
-    def merge_entries(self, given: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
+    def merge_entries(self, incoming: Sequence[FullEntry], decide: MergeFunction, terms: Terms) -> Flow[None]:
         from .full_entries import FullVaultEntries
 
-        return self._write(lambda entries: FullVaultEntries.of(entries).merge_entries(given, decide), terms)
+        return self._write(lambda entries: FullVaultEntries.of(entries).merge_entries(incoming, decide), terms)
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from ..snapshots import SnapshotWatch
@@ -251,7 +251,7 @@ class VaultStore:
         empty: tuple[int, Snapshot] = (-1, {})
         seen = empty
 
-        def look() -> Flow[Snapshot]:
+        def take_snapshot() -> Flow[Snapshot]:
             nonlocal seen
 
             def action(entries: VaultEntries) -> tuple[int, Snapshot]:
@@ -259,11 +259,11 @@ class VaultStore:
                 revision = entries.revision()
                 return seen if revision == seen[0] else (revision, entries.revisions(service))
 
-            own = Terms(Deadline(terms.deadline.seconds), terms.interactive)
-            seen = yield from self.access.read(action, own, empty)
+            poll_terms = Terms(Deadline(terms.deadline.seconds), terms.interactive)
+            seen = yield from self.access.read(action, poll_terms, empty)
             return seen[1]
 
-        watch = SnapshotWatch(self.name, look)
+        watch = SnapshotWatch(self.name, take_snapshot)
         yield from watch.start()
         return watch
 

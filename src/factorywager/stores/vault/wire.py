@@ -296,10 +296,10 @@ def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
     """The master key, or ``None`` if ``key`` does not open it."""
     from cryptography.exceptions import InvalidTag
 
-    nonce, sealed = header.wrapped[:_NONCE_BYTES], header.wrapped[_NONCE_BYTES:]
+    nonce, ciphertext = header.wrapped[:_NONCE_BYTES], header.wrapped[_NONCE_BYTES:]
     master = LockedBuffer(KEY_BYTES)
     try:
-        _aesgcm()(key.view).decrypt_into(nonce, sealed, _build_associated_data(header), master.view)
+        _aesgcm()(key.view).decrypt_into(nonce, ciphertext, _build_associated_data(header), master.view)
     except InvalidTag:
         master.wipe()
         return None
@@ -360,20 +360,20 @@ class ValueCipher:
         nonce = os.urandom(_NONCE_BYTES)
         return nonce + self._cipher(self._view).encrypt(nonce, value, self._build_row_binding(ref, revision))
 
-    def decrypt(self, ref: Ref, revision: int, sealed: bytes) -> LockedBuffer:
+    def decrypt(self, ref: Ref, revision: int, ciphertext: bytes) -> LockedBuffer:
         """The value, decrypted straight into locked memory: this process has no other copy of it.
 
         Raises:
             CorruptError: the row is damaged, or was encrypted for another entry, revision or vault.
         """
-        size = len(sealed) - _NONCE_BYTES - _TAG_BYTES
+        size = len(ciphertext) - _NONCE_BYTES - _TAG_BYTES
         value = LockedBuffer(max(size, 0))
         try:
             if size < 0:
                 raise self._damaged
-            rest = memoryview(sealed)[_NONCE_BYTES:]
+            rest = memoryview(ciphertext)[_NONCE_BYTES:]
             self._cipher(self._view).decrypt_into(
-                sealed[:_NONCE_BYTES], rest, self._build_row_binding(ref, revision), value.view
+                ciphertext[:_NONCE_BYTES], rest, self._build_row_binding(ref, revision), value.view
             )
         except self._damaged:
             value.wipe()

@@ -148,13 +148,13 @@ class AsyncBus(Bus):
     def close(self) -> None:
         self._on_loop(partial(self._end, make_closed_error()))
 
-    def _on_loop(self, act: Callable[[], None]) -> None:
+    def _on_loop(self, callback: Callable[[], None]) -> None:
         """Call a function now if that is safe on this thread; otherwise schedule it on the loop's thread."""
         if self._loop.is_running() and asyncio._get_running_loop() is not self._loop:
             with contextlib.suppress(RuntimeError):  # the loop was closed meanwhile
-                self._loop.call_soon_threadsafe(act)
+                self._loop.call_soon_threadsafe(callback)
                 return
-        act()
+        callback()
 
     def _write(self, data: bytes) -> None:
         if self._unsent:

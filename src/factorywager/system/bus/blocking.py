@@ -135,13 +135,13 @@ class BlockingBus(Bus):
         self._end(make_closed_error())
 
     def _write(self, data: bytes, deadline: Deadline) -> None:
-        left: bytes | memoryview = data
-        while left:
+        unsent: bytes | memoryview = data
+        while unsent:
             try:
-                sent = self._socket.send(left)
-                if sent == len(left):
+                sent = self._socket.send(unsent)
+                if sent == len(unsent):
                     return
-                left = memoryview(left)[sent:]
+                unsent = memoryview(unsent)[sent:]
             except (KeyboardInterrupt, SystemExit):
                 self._end(make_disconnected_error())  # how much was sent is unknown
                 raise
@@ -209,9 +209,9 @@ class BlockingBus(Bus):
         return bool(poll.poll(None if remaining is None else remaining * 1000))
 
     def _select(self, event: int, deadline: Deadline) -> bool:
-        waited = [self._socket] if self._socket.fileno() >= 0 else []
-        reading, writing = (waited, []) if event == _READ else ([], waited)
-        return not waited or any(select.select(reading, writing, [], deadline.remaining()))
+        sockets = [self._socket] if self._socket.fileno() >= 0 else []
+        reading, writing = (sockets, []) if event == _READ else ([], sockets)
+        return not sockets or any(select.select(reading, writing, [], deadline.remaining()))
 
     def _end(self, error: StoreError) -> None:
         if not self.closed:

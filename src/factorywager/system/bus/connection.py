@@ -130,9 +130,9 @@ _ABSENT: Final = (errno.ENOENT, errno.ENOTDIR, errno.ECONNREFUSED)
 _DENIED: Final = (errno.EACCES, errno.EPERM)
 
 
-def choose_connect_error(before: OSError, error: OSError) -> OSError:
+def choose_connect_error(previous: OSError, error: OSError) -> OSError:
     """Choose which of two connection errors to report, preferring one from a bus that exists."""
-    return error if before.errno in _ABSENT else before
+    return error if previous.errno in _ABSENT else previous
 
 
 def make_unreachable_error(error: OSError) -> StoreError:

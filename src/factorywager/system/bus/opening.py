@@ -80,8 +80,8 @@ def batch_first_calls(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCa
     Up to 0.1.5, xdg-dbus-proxy (the bus inside a Flatpak) mixes up the replies to calls that arrive before it has
     answered ``Hello``. Everything that uses that proxy sets ``$container``.
     """
-    contained = os.environ.get("container")  # noqa: SIM112 - its name is lower-case
-    return [calls[:1], calls[1:]] if contained else [calls]
+    in_container = os.environ.get("container")  # noqa: SIM112 - its name is lower-case
+    return [calls[:1], calls[1:]] if in_container else [calls]
 
 
 def _authenticate(sock: socket.socket, address: BusAddress, deadline: Deadline) -> Flow[None]:

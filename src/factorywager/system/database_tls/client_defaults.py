@@ -61,9 +61,9 @@ def read_libpq_defaults(service: str | None, environment: Mapping[str, str]) -> 
     ]
     if not (service := service or environment.get("PGSERVICE")):
         return sources
-    own = f"{folder}/.pg_service.conf" if os.name == "nt" else f"{home}/.pg_service.conf"
-    shared = environment.get("PGSYSCONFDIR") or "/etc/postgresql-common"  # Debian's; it is a build option of libpq
-    for path in (environment.get("PGSERVICEFILE") or own, f"{shared}/pg_service.conf"):
+    user_file = f"{folder}/.pg_service.conf" if os.name == "nt" else f"{home}/.pg_service.conf"
+    system_dir = environment.get("PGSYSCONFDIR") or "/etc/postgresql-common"  # Debian's; it is a build option of libpq
+    for path in (environment.get("PGSERVICEFILE") or user_file, f"{system_dir}/pg_service.conf"):
         if (options := _read_groups(path, {service})) is not None:
             return [*sources, (path, options)]
     raise ArgumentValueError(

@@ -113,17 +113,17 @@ def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, 
         defaults |= _parse_options(Dialect(engine, "url"), pairs, source)
     syntax: Syntax = next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url")
     dialect = Dialect(engine, syntax, url.scheme.partition("+")[0])
-    own = _parse_options(dialect, options, "the connection string")
+    settings = _parse_options(dialect, options, "the connection string")
     if dialect.scheme in TLS_SCHEMES:
-        own["enable"] = True
-    if {"sslaccept", "sslcert"} <= dict(options).keys() and "cert" in own and not {"ca", "key"} & own.keys():
-        own["ca"] = own.pop("cert")  # that is what Prisma means by `sslcert`
-    if "mode" not in own and (own.get("enable") or own.get("verify") or "ca" in own):
+        settings["enable"] = True
+    if {"sslaccept", "sslcert"} <= dict(options).keys() and "cert" in settings and not {"ca", "key"} & settings.keys():
+        settings["ca"] = settings.pop("cert")  # that is what Prisma means by `sslcert`
+    if "mode" not in settings and (settings.get("enable") or settings.get("verify") or "ca" in settings):
         # The URL asks for TLS, so a default mode may only make it stricter.
-        own["mode"] = max(_choose_mode(engine, own), defaults.get("mode", TlsMode.DISABLE))
-    elif "mode" in own:
+        settings["mode"] = max(_choose_mode(engine, settings), defaults.get("mode", TlsMode.DISABLE))
+    elif "mode" in settings:
         defaults.pop("needs_ca", None)
-    return _build_policy(dialect, defaults | own)
+    return _build_policy(dialect, defaults | settings)
 
 
 def mark_syntax(url: SplitResult, syntax: Syntax) -> SplitResult:

@@ -47,7 +47,7 @@ class FileErrors(NamedTuple):
     store: str | None = None
     hints: Mapping[type[StoreError], str] = {}
 
-    def translate(self, error: OSError, path: str, act: FileAction, *, follows: bool = True) -> StoreError:
+    def translate(self, error: OSError, path: str, action: FileAction, *, follows: bool = True) -> StoreError:
         """The error to raise instead of ``error``.
 
         Args:
@@ -59,12 +59,12 @@ class FileErrors(NamedTuple):
         if number == errno.EROFS:
             return self.make(AccessDeniedError, f"{path} is on a read-only file system")
         if number in _DENIED:
-            return self._explain_other_owner(path, act) or self.make(
-                AccessDeniedError, f"permission denied: cannot {act} {path}"
+            return self._explain_other_owner(path, action) or self.make(
+                AccessDeniedError, f"permission denied: cannot {action} {path}"
             )
         if number == errno.ELOOP and not follows:
             return self.make(AccessDeniedError, f"{path} is a symbolic link")
-        if number == errno.ENOENT or (number == errno.ENOTDIR and act == "read"):
+        if number == errno.ENOENT or (number == errno.ENOTDIR and action == "read"):
             return self.make(NotFoundError, f"file not found: {path}")
         text = _TEXTS.get(number) or (error.strerror or "input/output error").lower()
         failure = self.make(PlatformError, f"{path}: {text}", native=number or None)
@@ -72,20 +72,20 @@ class FileErrors(NamedTuple):
             failure.hint = CLOSE_FILES
         return failure
 
-    def _explain_other_owner(self, path: str, act: FileAction) -> StoreError | None:
+    def _explain_other_owner(self, path: str, action: FileAction) -> StoreError | None:
         """The error for a file of this program's own that another user owns, as after root has restored a backup."""
         if sys.platform == "win32":
             from .windows_private import diagnose_lockout
 
             return diagnose_lockout(path, self.store)
-        if act != "use":
+        if action != "use":
             return None
 
         for each in (path, os.path.dirname(path)):  # the second, if it cannot be looked into
             try:
                 check_status(os.lstat(each), each, self)
-            except AccessDeniedError as refused:
-                return refused if "is owned by" in refused.message else None
+            except AccessDeniedError as denied:
+                return denied if "is owned by" in denied.message else None
             except OSError:
                 continue
             return None
@@ -165,10 +165,10 @@ def flush_file(descriptor: int, *, data_only: bool = False) -> None:
 
 def _flags(*names: str) -> int:
     """The flags, as far as the system has them: Windows lacks most of them, other systems lack ``O_BINARY``."""
-    together = 0
+    combined = 0
     for name in names:
-        together |= getattr(os, name, 0)
-    return together
+        combined |= getattr(os, name, 0)
+    return combined
 
 
 # BINARY: without it Windows ends a file at a control-Z and rewrites its line ends.
@@ -196,11 +196,11 @@ def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[in
     .. versionadded:: 1.4
     """
 
-    def has(at: int, sign: bytes) -> bool:  # compared in place: a copy would stay in memory
-        return 0 <= at <= size - len(sign) and all(text[at + number] == byte for number, byte in enumerate(sign))
+    def has(at: int, marker: bytes) -> bool:  # compared in place: a copy would stay in memory
+        return 0 <= at <= size - len(marker) and all(text[at + number] == byte for number, byte in enumerate(marker))
 
     begin = len(BYTE_ORDER_MARK) if has(0, BYTE_ORDER_MARK) else 0
-    ending = next((sign for sign in (b"\r\n", b"\n") if has(size - len(sign), sign)), b"")
+    ending = next((marker for marker in (b"\r\n", b"\n") if has(size - len(marker), marker)), b"")
     return begin, max(size - len(ending), begin)
 
 
@@ -262,8 +262,8 @@ def write_at(descriptor: int, data: bytes, offset: int) -> None:
             data = data[os.write(descriptor, data) :]
         return
     while data:
-        done = os.pwrite(descriptor, data, offset)
-        data, offset = data[done:], offset + done
+        written = os.pwrite(descriptor, data, offset)
+        data, offset = data[written:], offset + written
 
 
 def ends_at(descriptor: int, offset: int) -> bool:

@@ -254,38 +254,38 @@ def read_if_exists(path: str, kind: FileKind) -> bytes | None:
 # --- names --------------------------------------------------------------------------------------
 
 
-def replace(at: str, path: str) -> None:
-    """Rename ``at`` to ``path``, over what is there, in one step.
+def replace(source: str, path: str) -> None:
+    """Rename ``source`` to ``path``, over what is there, in one step.
 
     Raises:
         OSError: it cannot be; both are as they were.
     """
     if sys.platform == "win32":
-        windows.replace(at, path)
+        windows.replace(source, path)
     else:
-        os.replace(at, path)
+        os.replace(source, path)
 
 
-def rename_no_replace(at: str, path: str) -> None:
-    """Rename ``at`` to ``path`` unless there is such a file.
+def rename_no_replace(source: str, path: str) -> None:
+    """Rename ``source`` to ``path`` unless there is such a file.
 
     Raises:
         FileExistsError: there is one.
         OSError: it cannot be; nothing was changed.
     """
     if sys.platform == "win32":
-        os.rename(at, path)  # on Windows it replaces nothing
+        os.rename(source, path)  # on Windows it replaces nothing
         return
     try:
-        os.link(at, path)  # unlike rename(2) it replaces nothing
+        os.link(source, path)  # unlike rename(2) it replaces nothing
     except OSError as error:
         if error.errno not in (*_UNSUPPORTED, errno.EPERM):
             raise
-        if not _rename(at, path, _RENAME_NOREPLACE):  # exFAT on macOS: an empty file holds the name for a moment
+        if not _rename(source, path, _RENAME_NOREPLACE):  # exFAT on macOS: an empty file holds the name for a moment
             os.close(os.open(path, CREATE, 0o600))
-            os.replace(at, path)
+            os.replace(source, path)
     else:
-        discard(at)
+        discard(source)
 
 
 def sync_directory(path: str) -> None:
@@ -313,7 +313,7 @@ def _exchange(first: str, second: str) -> bool:
     return _rename(first, second, _RENAME_EXCHANGE)
 
 
-def _rename(first: str, second: str, how: int) -> bool:
+def _rename(first: str, second: str, flags: int) -> bool:
     """renameat2(2); ``False`` if there is no such call here."""
     import ctypes  # few files need this call, and it takes 3 % of the instructions of a command
 
@@ -321,7 +321,7 @@ def _rename(first: str, second: str, how: int) -> bool:
         renameat2 = ctypes.CDLL(None, use_errno=True).renameat2
     except (AttributeError, TypeError, OSError):  # not Linux, or a C library without it
         return False
-    if renameat2(_AT_FDCWD, os.fsencode(first), _AT_FDCWD, os.fsencode(second), how) == 0:
+    if renameat2(_AT_FDCWD, os.fsencode(first), _AT_FDCWD, os.fsencode(second), flags) == 0:
         return True
     number = ctypes.get_errno()
     if number in _UNSUPPORTED:
@@ -340,13 +340,13 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
         allowed = mode if within is None else mode & _restrict_ownership(descriptor, within)
         os.fchmod(descriptor, allowed)
         return
-    like, own = os.stat(path), os.fstat(descriptor)
-    present = stat.S_IMODE(like.st_mode)
-    allowed = present
+    original, draft_status = os.stat(path), os.fstat(descriptor)
+    current_mode = stat.S_IMODE(original.st_mode)
+    allowed = current_mode
     if within is None:
-        _set_owner(descriptor, own, like.st_uid, like.st_gid, present)
+        _set_owner(descriptor, draft_status, original.st_uid, original.st_gid, current_mode)
     else:
-        allowed &= _restrict_ownership(descriptor, within, like)
+        allowed &= _restrict_ownership(descriptor, within, original)
     os.fchmod(descriptor, allowed)
     if sys.platform != "linux":
         return
@@ -357,7 +357,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
             raise
         return
     for name in names:
-        if name == _ACCESS_LIST and allowed != present:  # it would add to the mode again (acl(5))
+        if name == _ACCESS_LIST and allowed != current_mode:  # it would add to the mode again (acl(5))
             continue
         value = os.getxattr(path, name)
         try:
@@ -368,23 +368,23 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
                 raise
 
 
-def _restrict_ownership(descriptor: int, within: Permissions, like: os.stat_result | None = None) -> int:
+def _restrict_ownership(descriptor: int, within: Permissions, original: os.stat_result | None = None) -> int:
     """Give a draft the original owner and group, and return the permissions that it may have.
 
     Where they cannot be given, only the owner may use it.
     """
-    own = os.fstat(descriptor)
-    present = own if like is None else like
-    uid = present.st_uid if within.uid is None else within.uid
-    gid = present.st_gid if within.gid is None else within.gid
+    draft_status = os.fstat(descriptor)
+    current = draft_status if original is None else original
+    uid = current.st_uid if within.uid is None else within.uid
+    gid = current.st_gid if within.gid is None else within.gid
     try:
-        _set_owner(descriptor, own, uid, gid, within.mode)
+        _set_owner(descriptor, draft_status, uid, gid, within.mode)
     except PermissionError:
         return within.mode & 0o700
     return within.mode
 
 
-def _set_owner(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: int) -> None:
+def _set_owner(descriptor: int, draft_status: os.stat_result, uid: int, gid: int, mode: int) -> None:
     """Give a draft an owner and a group.
 
     Users can give a file only to their own groups, which matters only if the group has rights of its own.  The
@@ -393,10 +393,10 @@ def _set_owner(descriptor: int, own: os.stat_result, uid: int, gid: int, mode: i
     Raises:
         PermissionError: it cannot have them, and that matters.
     """
-    if sys.platform == "win32" or (uid, gid) == (own.st_uid, own.st_gid):
+    if sys.platform == "win32" or (uid, gid) == (draft_status.st_uid, draft_status.st_gid):
         return
     try:
         os.fchown(descriptor, uid, gid)
     except PermissionError:
-        if (uid != own.st_uid and mode >> 6 & 7 != mode & 7) or mode >> 3 & 7 != mode & 7:
+        if (uid != draft_status.st_uid and mode >> 6 & 7 != mode & 7) or mode >> 3 & 7 != mode & 7:
             raise

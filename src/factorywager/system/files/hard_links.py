@@ -20,8 +20,8 @@ def copy_linked_files(directory: str) -> None:
     """
     for _, _, names, parent in os.fwalk(directory):
         for name in names:
-            found = os.lstat(name, dir_fd=parent)
-            if found.st_nlink == 1 or not stat.S_ISREG(found.st_mode):
+            status = os.lstat(name, dir_fd=parent)
+            if status.st_nlink == 1 or not stat.S_ISREG(status.st_mode):
                 continue
             temporary = f".{os.urandom(8).hex()}.tmp"
             flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
@@ -30,8 +30,8 @@ def copy_linked_files(directory: str) -> None:
                     with open(os.open(temporary, flags, 0o600, dir_fd=parent), "wb") as copy:
                         copyfileobj(source, copy)
                         copy.flush()
-                        os.fchmod(copy.fileno(), found.st_mode & 0o777)
-                        os.utime(copy.fileno(), ns=(found.st_atime_ns, found.st_mtime_ns))
+                        os.fchmod(copy.fileno(), status.st_mode & 0o777)
+                        os.utime(copy.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))
                     os.rename(temporary, name, src_dir_fd=parent, dst_dir_fd=parent)
                 except BaseException:
                     with suppress(OSError):

@@ -16,7 +16,7 @@ _PAUSE: Final = 0.02  # seconds between two tries: flock(2) cannot wait with a l
 
 
 def acquire(
-    path: str, deadline: Deadline, *, busy: str, hint: str, failures: FileErrors = PLAIN, makes: bool = True
+    path: str, deadline: Deadline, *, busy: str, hint: str, errors: FileErrors = PLAIN, makes: bool = True
 ) -> Flow[FileLock]:
     """The lock, held until it is closed.
 
@@ -30,17 +30,17 @@ def acquire(
         NotFoundError: there is none.
         AccessDeniedError, StorageFullError, PlatformError: the file cannot be made or locked.
     """
-    held: FileLock = yield Work(lambda: FileLock(path, failures, makes=makes), deadline)
+    lock: FileLock = yield Work(lambda: FileLock(path, errors, makes=makes), deadline)
     try:
-        while not held.try_acquire():
+        while not lock.try_acquire():
             if deadline.passed:
                 raise deadline.error(busy, hint=hint, unsent=True)
             yield Pause(_PAUSE)
     except BaseException:
-        held.close()
+        lock.close()
         raise
     get_abandoned_calls()  # create the list now, so that whoever closes the lock can use `run_after_abandoned_calls`
-    return held
+    return lock
 
 
 class FileLock:
@@ -50,11 +50,11 @@ class FileLock:
     the lock would last as long as the child.
     """
 
-    def __init__(self, path: str, failures: FileErrors = PLAIN, *, makes: bool = True) -> None:
+    def __init__(self, path: str, errors: FileErrors = PLAIN, *, makes: bool = True) -> None:
         self._path = path
-        self._failures = failures
+        self._failures = errors
         with fork_guard:
-            self._descriptor = _open(path, failures, LOCK if makes else READ_NO_LINK)
+            self._descriptor = _open(path, errors, LOCK if makes else READ_NO_LINK)
             forks.reset_in_child(self)
 
     def try_acquire(self) -> bool:
@@ -119,8 +119,8 @@ class FileLock:
         self.close()  # of this copy of the descriptor; the parent's keeps the lock
 
 
-def _open(path: str, failures: FileErrors, flags: int) -> int:
+def _open(path: str, errors: FileErrors, flags: int) -> int:
     try:
         return os.open(path, flags, 0o600)
     except OSError as error:
-        raise failures.translate(error, path, "write to", follows=False) from None
+        raise errors.translate(error, path, "write to", follows=False) from None

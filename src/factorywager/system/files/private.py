@@ -14,23 +14,23 @@ from .descriptor import CREATE, PLAIN, READ_NO_LINK, FileErrors, check_status, f
 _TRIES, _PAUSE = 20, 0.01  # seconds
 
 
-def make_directory(path: str, failures: FileErrors = PLAIN) -> None:
+def make_directory(path: str, errors: FileErrors = PLAIN) -> None:
     """Make a directory, and those above it, unless it is there; check that it is private.
 
     Raises:
         AccessDeniedError: it cannot be made, or others may use it.
         PlatformError, StorageFullError: it cannot be made.
     """
-    _check_sudo_caller(path, failures)
+    _check_sudo_caller(path, errors)
     try:
         _make(path)
-        found = os.stat(path)
+        status = os.stat(path)
     except OSError as error:
-        raise failures.translate(error, path, "use") from None
-    check_status(found, path, failures)
+        raise errors.translate(error, path, "use") from None
+    check_status(status, path, errors)
 
 
-def _check_sudo_caller(path: str, failures: FileErrors) -> None:
+def _check_sudo_caller(path: str, errors: FileErrors) -> None:
     """Stop root from creating files in the home of sudo's caller: macOS and ``sudo -E`` keep HOME.
 
     Raises:
@@ -42,16 +42,16 @@ def _check_sudo_caller(path: str, failures: FileErrors) -> None:
     while not os.path.lexists(path) and path != os.path.dirname(path):
         path = os.path.dirname(path)
     with suppress(OSError):
-        found = os.stat(path)
-        if str(found.st_uid) == caller:
-            check_status(found, path, failures)
+        status = os.stat(path)
+        if str(status.st_uid) == caller:
+            check_status(status, path, errors)
 
 
-def _make(path: str, *, again: bool = False) -> None:
+def _make(path: str, *, is_retry: bool = False) -> None:
     """Make a directory as makedirs(3) does: those above the last get the usual mode, so that a group may write to them.
 
     Args:
-        again: the directory above is there; ``/proc`` reports even so that there is none.
+        is_retry: the directory above is there; ``/proc`` reports even so that there is none.
     """
     try:
         if sys.platform != "win32":
@@ -61,17 +61,17 @@ def _make(path: str, *, again: bool = False) -> None:
 
             create_user_folder(path)
     except FileNotFoundError:
-        above = os.path.dirname(path)
-        if again or above in ("", path):
+        parent = os.path.dirname(path)
+        if is_retry or parent in ("", path):
             raise
-        _make(above)
-        _make(path, again=True)
+        _make(parent)
+        _make(path, is_retry=True)
     except FileExistsError:
         if not os.path.isdir(path):
             raise
 
 
-def check_can_make_directory(path: str, failures: FileErrors = PLAIN, *, exists: bool = False) -> None:
+def check_can_make_directory(path: str, errors: FileErrors = PLAIN, *, exists: bool = False) -> None:
     """Raise what `make_directory`, and making a file in it, would raise, as far as that can be known beforehand.
 
     Args:
@@ -79,25 +79,25 @@ def check_can_make_directory(path: str, failures: FileErrors = PLAIN, *, exists:
     """
     try:
         try:
-            found = os.stat(path)
+            status = os.stat(path)
         except FileNotFoundError:
             if exists:
                 raise
-            above = os.path.dirname(path)
-            while not os.path.lexists(above) and above != os.path.dirname(above):
-                above = os.path.dirname(above)
-            check_writable(above, failures)
+            parent = os.path.dirname(path)
+            while not os.path.lexists(parent) and parent != os.path.dirname(parent):
+                parent = os.path.dirname(parent)
+            check_writable(parent, errors)
             return
-        if not stat.S_ISDIR(found.st_mode):
+        if not stat.S_ISDIR(status.st_mode):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
     except OSError as error:
-        raise failures.translate(error, path, "use") from None
+        raise errors.translate(error, path, "use") from None
     if not exists:
-        check_status(found, path, failures)
-    check_writable(path, failures)
+        check_status(status, path, errors)
+    check_writable(path, errors)
 
 
-def check_writable(path: str, failures: FileErrors = PLAIN) -> None:
+def check_writable(path: str, errors: FileErrors = PLAIN) -> None:
     """Raise what writing to a file, or making one in a directory, would raise for want of permission.
 
     Raises:
@@ -107,7 +107,7 @@ def check_writable(path: str, failures: FileErrors = PLAIN) -> None:
     try:
         require_write_access(path)
     except OSError as error:
-        raise failures.translate(error, path, "use") from None
+        raise errors.translate(error, path, "use") from None
 
 
 def require_write_access(path: str) -> None:
@@ -134,20 +134,20 @@ def get_denial_errno(path: str) -> int:
         return errno.EACCES
 
 
-def make_public_directory(path: str, failures: FileErrors = PLAIN) -> None:
+def make_public_directory(path: str, errors: FileErrors = PLAIN) -> None:
     """Make a directory, and those above it, with the user's usual mode, unless it is there.
 
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: it cannot be made.
     """
-    _check_sudo_caller(path, failures)
+    _check_sudo_caller(path, errors)
     try:
         os.makedirs(path, exist_ok=True)
     except OSError as error:
-        raise failures.translate(error, path, "write to") from None
+        raise errors.translate(error, path, "write to") from None
 
 
-def create_private(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> None:
+def create_private(path: str, data: bytes | memoryview, errors: FileErrors = PLAIN) -> None:
     """Write a new private file and sync it.
 
     Raises:
@@ -160,7 +160,7 @@ def create_private(path: str, data: bytes | memoryview, failures: FileErrors = P
     except FileExistsError:
         raise
     except OSError as error:
-        raise failures.translate(error, path, "use") from None
+        raise errors.translate(error, path, "use") from None
     try:
         write_all(descriptor, data)
         flush_file(descriptor)
@@ -168,7 +168,7 @@ def create_private(path: str, data: bytes | memoryview, failures: FileErrors = P
         os.close(descriptor)  # before it is removed: Windows keeps a file that is open
         discard(path)
         if isinstance(error, OSError):
-            raise failures.translate(error, path, "use") from None
+            raise errors.translate(error, path, "use") from None
         raise
     os.close(descriptor)
 
@@ -184,7 +184,7 @@ def _open_to_read(path: str) -> int:
     return os.open(path, READ_NO_LINK)
 
 
-def read_private(path: str, into: memoryview, failures: FileErrors = PLAIN) -> os.stat_result | None:
+def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.stat_result | None:
     """Read a private file's first bytes into memory of the caller's; ``None`` if there is no such file.
 
     Returns:
@@ -199,24 +199,24 @@ def read_private(path: str, into: memoryview, failures: FileErrors = PLAIN) -> o
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise failures.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows=False) from None
     try:
-        found = os.fstat(descriptor)
-        _check_regular(found)  # first: no hint may be to change the mode of a device
-        check_status(found, path, failures)
+        status = os.fstat(descriptor)
+        _check_regular(status)  # first: no hint may be to change the mode of a device
+        check_status(status, path, errors)
         size = 0
         while size < len(into) and (count := read_now(descriptor, into[size:])):
             size += count
-        if size != min(found.st_size, len(into)):
+        if size != min(status.st_size, len(into)):
             raise OSError(errno.EIO, "the file changed while it was being read")
-        return found
+        return status
     except OSError as error:
-        raise failures.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows=False) from None
     finally:
         os.close(descriptor)
 
 
-def check_private(path: str, failures: FileErrors = PLAIN) -> None:
+def check_private(path: str, errors: FileErrors = PLAIN) -> None:
     """Reject a file that other users can access.
 
     Raises:
@@ -225,26 +225,26 @@ def check_private(path: str, failures: FileErrors = PLAIN) -> None:
         PlatformError: it is not a regular file.
     """
     try:
-        found = os.lstat(path)
+        status = os.lstat(path)
     except FileNotFoundError:
         raise
     except OSError as error:
-        raise failures.translate(error, path, "use", follows=False) from None
-    if stat.S_ISLNK(found.st_mode):
-        raise failures.translate(OSError(errno.ELOOP, ""), path, "use", follows=False)
+        raise errors.translate(error, path, "use", follows=False) from None
+    if stat.S_ISLNK(status.st_mode):
+        raise errors.translate(OSError(errno.ELOOP, ""), path, "use", follows=False)
     try:
-        _check_regular(found)
+        _check_regular(status)
     except OSError as error:
-        raise failures.translate(error, path, "use", follows=False) from None
-    check_status(found, path, failures)
+        raise errors.translate(error, path, "use", follows=False) from None
+    check_status(status, path, errors)
 
 
-def _check_regular(found: os.stat_result) -> None:
+def _check_regular(status: os.stat_result) -> None:
     """
     Raises:
         OSError: it is a pipe, a device, a directory.
     """
-    if not stat.S_ISREG(found.st_mode):
+    if not stat.S_ISREG(status.st_mode):
         raise OSError(errno.EINVAL, "not a regular file")
 
 
@@ -254,7 +254,7 @@ def discard(path: str) -> None:
         os.unlink(path)
 
 
-def remove(path: str, failures: FileErrors = PLAIN) -> None:
+def remove(path: str, errors: FileErrors = PLAIN) -> None:
     """Remove a file unless it is gone already.
 
     Raises:
@@ -265,7 +265,7 @@ def remove(path: str, failures: FileErrors = PLAIN) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise failures.translate(error, path, "remove") from None
+        raise errors.translate(error, path, "remove") from None
 
 
 def write_all(descriptor: int, data: bytes | memoryview) -> None:
@@ -275,6 +275,6 @@ def write_all(descriptor: int, data: bytes | memoryview) -> None:
         OSError: it cannot be written.
     """
     with memoryview(data) as rest:
-        done = 0
-        while done < len(rest):
-            done += os.write(descriptor, rest[done:])
+        written = 0
+        while written < len(rest):
+            written += os.write(descriptor, rest[written:])

@@ -131,20 +131,20 @@ def open_no_follow(path: str | Path) -> int:
     return os.open(path, READ_NO_LINK)
 
 
-def read_regular_file(path: str | Path, longest: int) -> bytes:
-    """Read up to ``longest`` bytes of a regular file, without following a symlink or blocking on a pipe.
+def read_regular_file(path: str | Path, max_size: int) -> bytes:
+    """Read up to ``max_size`` bytes of a regular file, without following a symlink or blocking on a pipe.
 
     Raises:
         OSError: it cannot be opened or read, or is not a regular file.
     """
     descriptor = open_no_follow(path)
     try:
-        found = os.fstat(descriptor)
-        if not stat.S_ISREG(found.st_mode):
+        status = os.fstat(descriptor)
+        if not stat.S_ISREG(status.st_mode):
             raise OSError(None, "not a regular file", str(path))
-        size = max(found.st_size, 1 << 12)  # /proc says 0
-        raw = os.read(descriptor, min(size, longest))
-        while 0 < len(raw) < longest and (more := os.read(descriptor, min(len(raw), longest - len(raw)))):
+        size = max(status.st_size, 1 << 12)  # /proc says 0
+        raw = os.read(descriptor, min(size, max_size))
+        while 0 < len(raw) < max_size and (more := os.read(descriptor, min(len(raw), max_size - len(raw)))):
             raw += more  # as much again
         return raw
     finally:
@@ -159,8 +159,8 @@ def decode_file_text(raw: bytes | bytearray) -> str:
     return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
 
 
-def read_owned(path: str, longest: int, failures: FileErrors = PLAIN, *, found_from: str | None = None) -> bytes | None:
-    """The first ``longest`` bytes of a file that controls this program; ``None`` if there is no such file.
+def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_from: str | None = None) -> bytes | None:
+    """The first ``max_size`` bytes of a file that controls this program; ``None`` if there is no such file.
 
     A file that another user owns or may write is refused, as git refuses another user's repository: its writer would
     control this user's programs.
@@ -180,21 +180,21 @@ def read_owned(path: str, longest: int, failures: FileErrors = PLAIN, *, found_f
     except OSError as error:
         if error.errno == errno.ENAMETOOLONG:  # no file can have such a name
             return None
-        raise failures.translate(error, path, "read", follows=False) from None
+        raise errors.translate(error, path, "read", follows=False) from None
     try:
-        found = os.fstat(descriptor)
-        if not stat.S_ISREG(found.st_mode):
-            raise failures.make(PlatformError, f"{path} is not a regular file")
-        if found_from is None or not _is_in_checkout(path, found.st_uid, found_from):
-            _check_owner(path, found, failures)
-        raw = bytearray(min(longest, found.st_size + 1))
+        status = os.fstat(descriptor)
+        if not stat.S_ISREG(status.st_mode):
+            raise errors.make(PlatformError, f"{path} is not a regular file")
+        if found_from is None or not _is_in_checkout(path, status.st_uid, found_from):
+            _check_owner(path, status, errors)
+        raw = bytearray(min(max_size, status.st_size + 1))
         size = 0
         with memoryview(raw) as view:
             while size < len(raw) and (count := read_now(descriptor, view[size:])):
                 size += count
         return bytes(raw[:size])
     except OSError as error:
-        raise failures.translate(error, path, "read") from None
+        raise errors.translate(error, path, "read") from None
     finally:
         os.close(descriptor)
 
@@ -202,9 +202,9 @@ def read_owned(path: str, longest: int, failures: FileErrors = PLAIN, *, found_f
 def is_planted(path: str, start: str) -> bool:
     """Whether another user may have put a file or directory into a folder above ``start``; see `read_owned`."""
     try:
-        found = os.lstat(path)
-        if not _is_in_checkout(path, found.st_uid, start):
-            _check_owner(path, found, PLAIN)
+        status = os.lstat(path)
+        if not _is_in_checkout(path, status.st_uid, start):
+            _check_owner(path, status, PLAIN)
     except (OSError, AccessDeniedError):
         return True
     return False
@@ -229,24 +229,25 @@ def _is_in_checkout(path: str, owner: int, start: str) -> bool:
     return is_inside or (folder.st_uid, working.st_uid) == (owner, 0)  # root's build directory in a mounted checkout
 
 
-def _check_owner(path: str, found: os.stat_result, failures: FileErrors) -> None:
-    if sys.platform != "win32" and found.st_uid != os.geteuid():
+def _check_owner(path: str, status: os.stat_result, errors: FileErrors) -> None:
+    if sys.platform != "win32" and status.st_uid != os.geteuid():
         raise AccessDeniedError(
-            f"{path} is owned by another user (user {found.st_uid})",
-            hint=f"if you trust the file, run the command as that user (in a container, pass `--user {found.st_uid}`), "
+            f"{path} is owned by another user (user {status.st_uid})",
+            hint="if you trust the file, run the command as that user (in a container, pass `--user "
+            f"{status.st_uid}`), "
             f"or change its owner with chown",
-            store=failures.store,
+            store=errors.store,
         )
-    if os.name != "nt" and found.st_mode & stat.S_IWOTH:
+    if os.name != "nt" and status.st_mode & stat.S_IWOTH:
         from shlex import quote
 
         from .modes import advise_chmod
 
         hint = advise_chmod(path, f"chmod o-w {quote(path)}")
-        raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=failures.store)
+        raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=errors.store)
 
 
-def stat_file(path: str, failures: FileErrors = PLAIN) -> os.stat_result:
+def stat_file(path: str, errors: FileErrors = PLAIN) -> os.stat_result:
     """stat(2).
 
     Raises:
@@ -255,4 +256,4 @@ def stat_file(path: str, failures: FileErrors = PLAIN) -> os.stat_result:
     try:
         return os.stat(path)
     except OSError as error:
-        raise failures.translate(error, path, "read") from None
+        raise errors.translate(error, path, "read") from None

@@ -16,16 +16,16 @@ class SharedFile:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, path: str, failures: FileErrors = PLAIN) -> None:
+    def __init__(self, path: str, errors: FileErrors = PLAIN) -> None:
         self._path = path
-        self._failures = failures
+        self._failures = errors
         self._descriptor = -1
         try:
             self._descriptor = os.open(path, LOCK, 0o600)
-            found = os.fstat(self._descriptor)
-            self._opened = found.st_dev, found.st_ino
+            status = os.fstat(self._descriptor)
+            self._opened = status.st_dev, status.st_ino
         except OSError as error:
-            raise failures.translate(error, path, "write to", follows=False) from None
+            raise errors.translate(error, path, "write to", follows=False) from None
 
     @property
     def size(self) -> int | None:
@@ -33,8 +33,8 @@ class SharedFile:
         try:
             if os.name == "nt":  # which allows neither while the file is open
                 return os.fstat(self._descriptor).st_size
-            found = os.lstat(self._path)
-            return found.st_size if (found.st_dev, found.st_ino) == self._opened else None
+            status = os.lstat(self._path)
+            return status.st_size if (status.st_dev, status.st_ino) == self._opened else None
         except FileNotFoundError:
             return None
         except OSError as error:
@@ -43,16 +43,14 @@ class SharedFile:
     def read(self, size: int, offset: int = 0) -> bytes:
         """These bytes; fewer at the end of the file."""
         try:
-            found = read_at(self._descriptor, size, offset)
+            data = read_at(self._descriptor, size, offset)
             while (
-                found
-                and len(found) < size
-                and (more := read_at(self._descriptor, size - len(found), offset + len(found)))
+                data and len(data) < size and (more := read_at(self._descriptor, size - len(data), offset + len(data)))
             ):
-                found += more
+                data += more
         except OSError as error:
             raise self._failures.translate(error, self._path, "read") from None
-        return found
+        return data
 
     def write(self, data: bytes, offset: int) -> None:
         """Write all of it from this offset on."""

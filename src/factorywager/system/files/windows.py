@@ -17,25 +17,25 @@ _REPLACE_TIMEOUT = 2.0  # seconds that another program is expected to keep a sma
 _PAUSE = 0.001  # seconds between two tries
 
 
-def copy_attributes(at: str, like: str) -> None:
-    """Give the file ``at`` the access list and the attributes of another.
+def copy_attributes(target: str, source: str) -> None:
+    """Give the file ``target`` the access list and the attributes of another.
 
     Raises:
         OSError: they cannot be read or set.
     """
     advapi, kernel = load_library("advapi32"), load_library("kernel32")
     needed = ctypes.c_uint32()
-    advapi.GetFileSecurityW(like, _DACL, None, 0, ctypes.byref(needed))  # this call reports the length
+    advapi.GetFileSecurityW(source, _DACL, None, 0, ctypes.byref(needed))  # this call reports the length
     descriptor = ctypes.create_string_buffer(needed.value)
-    check_result(advapi.GetFileSecurityW(like, _DACL, descriptor, needed, ctypes.byref(needed)))
-    check_result(advapi.SetFileSecurityW(at, _DACL, descriptor))
+    check_result(advapi.GetFileSecurityW(source, _DACL, descriptor, needed, ctypes.byref(needed)))
+    check_result(advapi.SetFileSecurityW(target, _DACL, descriptor))
     kernel.GetFileAttributesW.restype = ctypes.c_uint32
-    attributes = kernel.GetFileAttributesW(like)
+    attributes = kernel.GetFileAttributesW(source)
     check_result(attributes != _INVALID)
-    check_result(kernel.SetFileAttributesW(at, ctypes.c_uint32(attributes & _SETTABLE)))
+    check_result(kernel.SetFileAttributesW(target, ctypes.c_uint32(attributes & _SETTABLE)))
 
 
-def replace(at: str, path: str) -> None:
+def replace(source: str, path: str) -> None:
     """Replace a file as `os.replace` does, also a read-only one, which is writable for that instant.
 
     Windows refuses while another program has ``path`` open, so this tries until that program has read it.
@@ -49,13 +49,13 @@ def replace(at: str, path: str) -> None:
         mode = stat.S_IWRITE
     if not mode & stat.S_IWRITE:
         os.chmod(path, mode | stat.S_IWRITE)
-    give_up = time.monotonic() + _REPLACE_TIMEOUT
+    deadline = time.monotonic() + _REPLACE_TIMEOUT
     while True:
         try:
-            os.replace(at, path)
+            os.replace(source, path)
             return
         except OSError as error:
-            if not isinstance(error, PermissionError) or time.monotonic() > give_up:
+            if not isinstance(error, PermissionError) or time.monotonic() > deadline:
                 if not mode & stat.S_IWRITE:
                     os.chmod(path, mode)
                 raise
@@ -76,6 +76,6 @@ def load_library(name: str) -> Any:
     return ctypes.WinDLL(name, use_last_error=True)  # type: ignore[attr-defined, unused-ignore]
 
 
-def check_result(done: object) -> None:
-    if not done:
+def check_result(result: object) -> None:
+    if not result:
         raise ctypes.WinError(ctypes.get_last_error())  # type: ignore[attr-defined, unused-ignore]

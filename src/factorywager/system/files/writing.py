@@ -20,7 +20,7 @@ _NAMELESS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPF
 _NAMED: Final = CREATE & ~os.O_WRONLY | os.O_RDWR
 
 
-def write_atomically(path: str, data: bytes, mode: int, failures: FileErrors = PLAIN) -> None:
+def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = PLAIN) -> None:
     """Write a file, or a new version of one, in one step; programs that read it meanwhile get the old one.
 
     A symbolic link stays one, and the file that it leads to is written.
@@ -29,13 +29,13 @@ def write_atomically(path: str, data: bytes, mode: int, failures: FileErrors = P
         ArgumentValueError: there is a directory, a device or a pipe, which a file must not replace.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written; the old one is as it was.
     """
-    with open_atomic(path, mode, failures, over=True) as descriptor:
+    with open_atomic(path, mode, errors, over=True) as descriptor:
         write_all(descriptor, data)
 
 
 @contextmanager
 def open_atomic(
-    path: str, mode: int, failures: FileErrors = PLAIN, *, over: bool, is_encrypted: bool = False
+    path: str, mode: int, errors: FileErrors = PLAIN, *, over: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
     """Yield the descriptor of a new file, which gets its name only if the block succeeds.
 
@@ -52,26 +52,26 @@ def open_atomic(
     .. versionadded:: 1.4
     """
     path = _resolve_file_path(path)
-    at = f"{path}.{os.urandom(8).hex()}"
+    temporary = f"{path}.{os.urandom(8).hex()}"
     try:
-        descriptor, is_named = _create_temporary(at, mode)
+        descriptor, is_named = _create_temporary(temporary, mode)
         try:
             yield descriptor
             flush_file(descriptor)
             if not is_named:
-                _link_or_copy(descriptor, at, mode)
+                _link_or_copy(descriptor, temporary, mode)
         finally:
             os.close(descriptor)
         with suppress(*[PermissionError] * is_encrypted):
-            os.chmod(at, mode)  # whatever the umask
-        (replace if over else rename_no_replace)(at, path)
+            os.chmod(temporary, mode)  # whatever the umask
+        (replace if over else rename_no_replace)(temporary, path)
         sync_directory(os.path.dirname(path))
     except BaseException as error:  # Ctrl-C too: it may hold values in the clear
-        discard(at)
+        discard(temporary)
         if isinstance(error, FileExistsError):
             raise ConflictError(f"file already exists: {path}") from None
         if isinstance(error, OSError) and error.errno is not None:
-            raise failures.translate(error, path, "write to") from None
+            raise errors.translate(error, path, "write to") from None
         raise
 
 
@@ -89,38 +89,38 @@ def flush_and_drop_cache(descriptor: int) -> None:
             os.posix_fadvise(descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def _create_temporary(at: str, mode: int) -> tuple[int, bool]:
+def _create_temporary(temporary: str, mode: int) -> tuple[int, bool]:
     """A new file, and whether it has its name already.
 
     Raises:
         OSError: it cannot be made.
     """
     try:
-        return os.open(os.path.dirname(at), _NAMELESS, mode), False
+        return os.open(os.path.dirname(temporary), _NAMELESS, mode), False
     except OSError:
-        return os.open(at, _NAMED, mode), True
+        return os.open(temporary, _NAMED, mode), True
 
 
-def _link_or_copy(descriptor: int, at: str, mode: int) -> None:
+def _link_or_copy(descriptor: int, temporary: str, mode: int) -> None:
     """Give a file a name, or a copy of it where the system cannot name it afterwards.
 
     Raises:
         OSError: neither can be done.
     """
     with suppress(OSError):
-        os.link(f"/proc/self/fd/{descriptor}", at, src_dir_fd=descriptor, follow_symlinks=True)  # open(2)
+        os.link(f"/proc/self/fd/{descriptor}", temporary, src_dir_fd=descriptor, follow_symlinks=True)  # open(2)
         return
-    copy, done = os.open(at, _NAMED, mode), 0
+    copy, offset = os.open(temporary, _NAMED, mode), 0
     try:
-        while piece := read_at(descriptor, 1 << 20, done):
+        while piece := read_at(descriptor, 1 << 20, offset):
             write_all(copy, piece)
-            done += len(piece)
+            offset += len(piece)
         flush_file(copy)
     finally:
         os.close(copy)
 
 
-def check_can_write(path: str, failures: FileErrors = PLAIN, *, makes_directories: bool = False) -> None:
+def check_can_write(path: str, errors: FileErrors = PLAIN, *, makes_directories: bool = False) -> None:
     """For a dry run: raise the errors that `write_atomically` would, without writing.
 
     Args:
@@ -131,15 +131,15 @@ def check_can_write(path: str, failures: FileErrors = PLAIN, *, makes_directorie
 
     .. versionadded:: 1.4
     """
-    above = os.path.dirname(_resolve_file_path(path))
-    while makes_directories and not os.path.lexists(above) and above != os.path.dirname(above):
-        above = os.path.dirname(above)
+    parent = os.path.dirname(_resolve_file_path(path))
+    while makes_directories and not os.path.lexists(parent) and parent != os.path.dirname(parent):
+        parent = os.path.dirname(parent)
     try:
-        if not stat.S_ISDIR(os.stat(above).st_mode):
+        if not stat.S_ISDIR(os.stat(parent).st_mode):
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
-        require_write_access(above)
+        require_write_access(parent)
     except OSError as error:
-        raise failures.translate(error, path, "write to") from None
+        raise errors.translate(error, path, "write to") from None
 
 
 def _resolve_file_path(path: str) -> str:
@@ -152,7 +152,7 @@ def _resolve_file_path(path: str) -> str:
     return os.path.realpath(path)
 
 
-def append(path: str, data: bytes, failures: FileErrors = PLAIN) -> None:
+def append(path: str, data: bytes, errors: FileErrors = PLAIN) -> None:
     """Write at the end of a file that is there.
 
     Raises:
@@ -165,10 +165,10 @@ def append(path: str, data: bytes, failures: FileErrors = PLAIN) -> None:
         finally:
             os.close(descriptor)
     except OSError as error:
-        raise failures.translate(error, path, "write to") from None
+        raise errors.translate(error, path, "write to") from None
 
 
-def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors = PLAIN) -> bool:
+def create_atomically(path: str, data: bytes | memoryview, errors: FileErrors = PLAIN) -> bool:
     """Create a private file atomically, so that other programs never see it half-written.
 
     Returns:
@@ -176,7 +176,7 @@ def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors 
     """
     draft = f"{path}.{os.urandom(8).hex()}"
     try:
-        create_private(draft, data, failures)
+        create_private(draft, data, errors)
         rename_no_replace(draft, path)
         sync_directory(os.path.dirname(path))
     except FileExistsError:
@@ -185,6 +185,6 @@ def create_atomically(path: str, data: bytes | memoryview, failures: FileErrors 
     except BaseException as error:  # Ctrl-C too
         discard(draft)
         if isinstance(error, OSError):
-            raise failures.translate(error, path, "use") from None
+            raise errors.translate(error, path, "use") from None
         raise
     return True

@@ -82,8 +82,8 @@ class ExecStatusPipe:
                 os.dup2(descriptor, number)
             launch.drop_inherited_state()
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-            failed = launch.execute(program)
-            os.write(self._write, b"x %d %s" % (failed.errno or errno.EIO, failed.filename or b""))
+            exec_error = launch.execute(program)
+            os.write(self._write, b"x %d %s" % (exec_error.errno or errno.EIO, exec_error.filename or b""))
         except NotStartedError as error:
             self.fail(str(error))
         except BaseException as error:  # noqa: BLE001 - the parent reports it
@@ -155,19 +155,19 @@ def signal_own_group(number: int) -> None:
     signal.signal(number, handler)
 
 
-def run_after_exit(remove: Callable[[], None]) -> int:
+def run_after_exit(cleanup: Callable[[], None]) -> int:
     """Start a process that waits for our end, however that comes, and then calls a function.
 
     Returns:
         A descriptor: closing it is an end, too.
     """
-    watched, held = os.pipe()
-    fork_child(lambda: _watch(watched, remove), bound=False)
-    os.close(watched)
-    return held
+    read_end, write_end = os.pipe()
+    fork_child(lambda: _watch(read_end, cleanup), bound=False)
+    os.close(read_end)
+    return write_end
 
 
-def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
+def _watch(read_end: int, cleanup: Callable[[], None]) -> NoReturn:
     """Wait for the end, in a process of its own."""
     if sys.platform == "win32":
         raise NotImplementedError
@@ -176,9 +176,9 @@ def _watch(held: int, remove: Callable[[], None]) -> NoReturn:
         for number in range(1, signal.NSIG):
             with suppress(OSError, ValueError):
                 signal.signal(number, signal.SIG_IGN)
-        close_other_descriptors(held)
-        os.read(held, 1)
-        remove()
+        close_other_descriptors(read_end)
+        os.read(read_end, 1)
+        cleanup()
     finally:
         os._exit(0)
 
@@ -201,12 +201,12 @@ def close_other_descriptors(descriptor: int) -> None:
 def run_silently(argv: Sequence[str]) -> None:
     """Run a program to its end, also in a process that may import nothing."""
 
-    def become() -> NoReturn:
+    def exec_program() -> NoReturn:
         redirect_to_null(0, 1, 2)
         os.execv(argv[0], [*argv])  # noqa: S606 - a path of ours
 
     with suppress(ChildProcessError):  # nobody has to wait for children where SIGCHLD is ignored
-        os.waitpid(fork_child(become, bound=False), 0)
+        os.waitpid(fork_child(exec_program, bound=False), 0)
 
 
 def start_background_thread(function: Callable[[], None], name: str) -> threading.Thread:

@@ -71,23 +71,23 @@ class CommandTree:
                 if not is_sent:
                     _send(pid, number)
 
-    def end_rest(self, deadline: float, is_impatient: Callable[[], bool]) -> None:
+    def end_rest(self, deadline: float, should_kill_now: Callable[[], bool]) -> None:
         """After the command's exit, end what it has left behind, and wait for that.
 
         Args:
             deadline: when to send SIGKILL, on the monotonic clock.
-            is_impatient: whether the user has asked not to wait any longer.
+            should_kill_now: whether the user has asked not to wait any longer.
         """
         grace, kills = time.monotonic() + _GRACE, 0
-        while kills < _MAX_KILL_ROUNDS and (left := self._refresh(is_running=False)):
+        while kills < _MAX_KILL_ROUNDS and (survivors := self._refresh(is_running=False)):
             now = time.monotonic()
-            if kills or now >= deadline or is_impatient():
+            if kills or now >= deadline or should_kill_now():
                 kills += 1
-            for pid, process in left.items():
+            for pid, process in survivors.items():
                 last = self._signalled.get(pid)
                 if kills:
                     _send(pid, signal.SIGKILL)
-                elif last is None and process.parent in left:
+                elif last is None and process.parent in survivors:
                     continue  # it may be cleaning up for its parent
                 elif last is None or (last != signal.SIGTERM and now >= grace):
                     self._signalled[pid] = signal.SIGTERM

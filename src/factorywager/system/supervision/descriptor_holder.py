@@ -51,19 +51,19 @@ class DescriptorHolder:
     """
 
     def __init__(self) -> None:
-        needed = {name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"}
-        command = Command(python_argv("-S", "-c", _PROGRAM), needed, directory="/")
+        environment = {name: value for name, value in os.environ.items() if name == "LD_LIBRARY_PATH"}
+        command = Command(python_argv("-S", "-c", _PROGRAM), environment, directory="/")
         self._lock = threading.Lock()
-        self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._socket, child_socket = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._socket.settimeout(_REPLY_TIMEOUT)
         try:
-            with open(os.devnull, "wb") as nowhere:
-                self._process = start(command, theirs.fileno(), nowhere.fileno(), nowhere.fileno())
+            with open(os.devnull, "wb") as devnull:
+                self._process = start(command, child_socket.fileno(), devnull.fileno(), devnull.fileno())
         except (OSError, PlatformError):
             self._socket.close()
             raise _make_helper_error() from None
         finally:
-            theirs.close()
+            child_socket.close()
         self.directory = f"/proc/{self._process.pid}/fd/"
 
     def take(self, descriptor: int, instead_of: int | None) -> int:

@@ -68,25 +68,27 @@ class MemoryFiles:
         try:
             if sys.platform == "darwin":
                 raise OSError
-            made = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
+            descriptor = os.memfd_create(name, os.MFD_CLOEXEC | os.MFD_ALLOW_SEALING)
         except (AttributeError, OSError):
             raise PlatformError(
                 f"cannot pass {name} as an anonymous in-memory file on this system",
                 hint="use files in a private directory instead (files=folder)",
             ) from None
-        write_all(made, value)
-        os.fchmod(made, mode)  # 0777 without that, which psql and ssh refuse
+        write_all(descriptor, value)
+        os.fchmod(descriptor, mode)  # 0777 without that, which psql and ssh refuse
         fcntl.fcntl(
-            made, fcntl.F_ADD_SEALS, fcntl.F_SEAL_SEAL | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_WRITE
+            descriptor,
+            fcntl.F_ADD_SEALS,
+            fcntl.F_SEAL_SEAL | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_WRITE,
         )
-        before = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
+        previous = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
         try:
             if self._holder is not None:
-                number = self._holder.take(made, before)
+                number = self._holder.take(descriptor, previous)
             else:
-                number = os.dup(made) if before is None else os.dup2(made, before, inheritable=False)
+                number = os.dup(descriptor) if previous is None else os.dup2(descriptor, previous, inheritable=False)
         finally:
-            os.close(made)
+            os.close(descriptor)
         self._descriptors[name] = number
         return f"{self.directory}{number}"
 
@@ -204,12 +206,12 @@ def _find_memory_directory(environment: Mapping[str, str]) -> str:
     mounts = _mounts()
     for directory in (environment.get("XDG_RUNTIME_DIR", ""), _SHARED):
         try:
-            found = os.stat(directory)
+            status = os.stat(directory)
         except (OSError, ValueError):
             continue
-        ours = found.st_uid == os.geteuid() and not found.st_mode & 0o077
-        shared = directory == _SHARED and found.st_uid == 0 and found.st_mode & stat.S_ISVTX
-        if (ours or shared) and _get_filesystem_type(os.path.realpath(directory), mounts) in _IN_MEMORY:
+        is_private = status.st_uid == os.geteuid() and not status.st_mode & 0o077
+        is_shared = directory == _SHARED and status.st_uid == 0 and status.st_mode & stat.S_ISVTX
+        if (is_private or is_shared) and _get_filesystem_type(os.path.realpath(directory), mounts) in _IN_MEMORY:
             return directory
     raise PlatformError(
         "no in-memory directory (tmpfs) is available, and secrets must not be written to disk",

@@ -54,10 +54,10 @@ class NamedPipe:
                 ) from None
             raise PLAIN.translate(error, path, "use") from None
         self._held = run_after_exit(lambda: _remove(self._path, self._spare))
-        self._readers, here = socket.socketpair()
-        ours = os.getpid()
-        self._acceptor_pid = fork_child(lambda: self._open(here, ours))
-        here.close()
+        self._readers, child_socket = socket.socketpair()
+        parent_pid = os.getpid()
+        self._acceptor_pid = fork_child(lambda: self._open(child_socket, parent_pid))
+        child_socket.close()
 
     def accept(self) -> int:
         """Wait for a reader; returns the descriptor to write its answer to.
@@ -112,10 +112,12 @@ def _remove(path: str, spare: str) -> None:
         with suppress(OSError):
             if _is_pipe(path):
                 os.rename(path, spare)  # it cannot be found from here on
-            both = os.open(spare, os.O_RDWR | os.O_NONBLOCK | os.O_CLOEXEC)  # does not wait for a writer (fifo(7))
+            descriptor = os.open(
+                spare, os.O_RDWR | os.O_NONBLOCK | os.O_CLOEXEC
+            )  # does not wait for a writer (fifo(7))
             os.unlink(spare)
             time.sleep(_LAST_READERS)
-            os.close(both)
+            os.close(descriptor)
 
 
 def _is_pipe(path: str) -> bool:

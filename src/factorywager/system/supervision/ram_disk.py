@@ -40,8 +40,8 @@ def mount(folder: str) -> None:
     device = _attach_disk(deadline)
     try:
         _run_tool([_NEWFS, "-M", "700", device], deadline)
-        place = ["-mountPoint", folder, device]
-        _run_tool([_DISKUTIL, "mount", "nobrowse", "-mountOptions", "rw,noatime", *place], deadline)
+        mount_arguments = ["-mountPoint", folder, device]
+        _run_tool([_DISKUTIL, "mount", "nobrowse", "-mountOptions", "rw,noatime", *mount_arguments], deadline)
         while os.stat(folder).st_dev == os.stat(os.path.dirname(folder)).st_dev:  # still on the disk
             if deadline.remaining() == 0:
                 raise _make_ram_disk_error("timed out waiting for the mount")
@@ -62,17 +62,17 @@ def remove(folder: str) -> None:
         _eject(folder)
 
 
-def _eject(place: str) -> None:
-    run_silently([_DISKUTIL, "quiet", "eject", place])
+def _eject(target: str) -> None:
+    run_silently([_DISKUTIL, "quiet", "eject", target])
 
 
 def _attach_disk(deadline: Deadline) -> str:
     """A new disk; its device."""
     try:
-        printed = _run_tool([_DISKUTIL, "image", "attach", "--noMount", "--nobrowse", _MEMORY], deadline)
+        output = _run_tool([_DISKUTIL, "image", "attach", "--noMount", "--nobrowse", _MEMORY], deadline)
     except PlatformError:  # an earlier macOS
-        printed = _run_tool([_HDIUTIL, "attach", "-drivekey", "system-image=yes", "-nomount", _MEMORY], deadline)
-    words = printed.split()  # some versions add spaces and tabs
+        output = _run_tool([_HDIUTIL, "attach", "-drivekey", "system-image=yes", "-nomount", _MEMORY], deadline)
+    words = output.split()  # some versions add spaces and tabs
     if not words:
         raise _make_ram_disk_error("no device was created")
     return os.fsdecode(words[0])
@@ -80,12 +80,12 @@ def _attach_disk(deadline: Deadline) -> str:
 
 def _run_tool(argv: Sequence[str], deadline: Deadline) -> bytes:
     """What a command has printed."""
-    finished = RunProcess(Command(argv, os.environ), deadline).perform()
-    if finished.status:
+    result = RunProcess(Command(argv, os.environ), deadline).perform()
+    if result.status:
         raise _make_ram_disk_error(
-            finished.complaint or f"{os.path.basename(argv[0])} exited with status {finished.status}"
+            result.complaint or f"{os.path.basename(argv[0])} exited with status {result.status}"
         )
-    return finished.output
+    return result.output
 
 
 def _make_ram_disk_error(reason: str) -> PlatformError:

@@ -47,7 +47,7 @@ class OutputRelay:
     Args:
         source: where the program's bytes come from; closed at its end.
         target: where they go.
-        make: makes the filter; called on the relay's thread, when the program has written something.
+        make_filter: makes the filter; called on the relay's thread, when the program has written something.
 
     Attributes:
         filter: the filter, once it is made.
@@ -55,14 +55,14 @@ class OutputRelay:
         at_end: whether everything has been carried.
     """
 
-    def __init__(self, source: int, target: int, make: Callable[[], OutputFilter]) -> None:
+    def __init__(self, source: int, target: int, make_filter: Callable[[], OutputFilter]) -> None:
         self.source = source
         self.target = target
         self.filter: OutputFilter | None = None
         self.failure: OSError | None = None
         self.broken: Exception | None = None
         self.at_end = False
-        self._make = make
+        self._make = make_filter
         self._stop, self._stopped = os.pipe()
         self._stopping = False
         self._thread: threading.Thread | None = None
@@ -95,13 +95,13 @@ class OutputRelay:
             self._close()
 
     def _pump_until_end(self) -> None:
-        ready_within = make_poller([self.source, self._stop])
+        poll = make_poller([self.source, self._stop])
         waited = False
         while True:
-            ready = ready_within(0 if self._stopping else PAUSE if self._holds and not waited else None)
+            ready = poll(0 if self._stopping else PAUSE if self._holds and not waited else None)
             if self._stop in ready and not self._stopping:
                 self._stopping = True
-                ready_within = make_poller([self.source])
+                poll = make_poller([self.source])
                 continue
             if self.source not in ready:
                 if self._stopping:
@@ -135,8 +135,8 @@ class OutputRelay:
         if not 0 < len(chunk) < _BATCH_SIZE:
             return chunk
         chunks, size = [chunk], len(chunk)
-        more = make_poller([self.source])
-        while size < _BATCH_SIZE and more(0) and (chunk := self._read(_CHUNK)):
+        poll = make_poller([self.source])
+        while size < _BATCH_SIZE and poll(0) and (chunk := self._read(_CHUNK)):
             chunks.append(chunk)
             size += len(chunk)
         return b"".join(chunks)

@@ -34,9 +34,9 @@ class SignalWitness:
     """The handle of the helper process. Create it before the program starts, with these signals blocked."""
 
     def __init__(self, signals: Iterable[int]) -> None:
-        self._socket, theirs = socket.socketpair()
-        self._pid = fork_child(lambda: _run_witness(theirs, signals))
-        theirs.close()
+        self._socket, child_socket = socket.socketpair()
+        self._pid = fork_child(lambda: _run_witness(child_socket, signals))
+        child_socket.close()
 
     def kill_on_parent_exit(self, program: int) -> None:
         """Have it end the program if we are killed."""
@@ -53,7 +53,7 @@ class SignalWitness:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *about: object) -> None:
+    def __exit__(self, *exception: object) -> None:
         with suppress(ProcessLookupError):
             os.kill(self._pid, signal.SIGKILL)
         with suppress(ChildProcessError):
@@ -61,22 +61,22 @@ class SignalWitness:
         self._socket.close()
 
 
-def _run_witness(questions: socket.socket, signals: Iterable[int]) -> NoReturn:
+def _run_witness(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
     """Answer until nobody can ask any more, in a process of its own."""
-    close_other_descriptors(questions.fileno())
+    close_other_descriptors(requests.fileno())
     for number in signals:  # macOS forgets one that is ignored, which some are at first, even if it is blocked
         signal.signal(number, keep_pending)
     program = 0
-    while word := questions.recv(_MESSAGE.size):
-        (number,) = _MESSAGE.unpack(word)
+    while message := requests.recv(_MESSAGE.size):
+        (number,) = _MESSAGE.unpack(message)
         if number < 0:
             program = -number
             continue
-        there = _consume_pending(number)
-        if not there:
+        is_pending = _consume_pending(number)
+        if not is_pending:
             time.sleep(_RECHECK_DELAY)
-            there = _consume_pending(number)
-        questions.send(b"y" if there else b"n")
+            is_pending = _consume_pending(number)
+        requests.send(b"y" if is_pending else b"n")
     if program:
         with suppress(ProcessLookupError):
             os.kill(program, signal.SIGKILL)

@@ -40,23 +40,23 @@ class ProgramStream(NamedTuple):
     terminal: bool
 
 
-def open_program_streams(besides: int | None = None) -> list[ProgramStream]:
+def open_program_streams(excluded_device: int | None = None) -> list[ProgramStream]:
     """The streams for standard output and standard error as they are now; a closed one stays closed.
 
     Args:
-        besides: the device number of a terminal that is carried already.
+        excluded_device: the device number of a terminal that is carried already.
     """
-    return [_stream(numbers) for numbers in _group_descriptors(besides)]
+    return [_stream(numbers) for numbers in _group_descriptors(excluded_device)]
 
 
-def _group_descriptors(besides: int | None) -> Iterator[tuple[int, ...]]:
+def _group_descriptors(excluded_device: int | None) -> Iterator[tuple[int, ...]]:
     found: dict[tuple[int, int], list[int]] = {}
     for number in (1, 2):
         with suppress(OSError):
             if not may_write(number):
                 continue  # closed by our caller, and filled by us
             status = os.fstat(number)
-            if besides is not None and status.st_rdev == besides:
+            if excluded_device is not None and status.st_rdev == excluded_device:
                 continue
             found.setdefault((status.st_dev, status.st_ino), []).append(number)
     yield from map(tuple, found.values())
@@ -86,10 +86,10 @@ def _enlarge_pipe(pipe: int) -> None:
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_SIZE)
 
 
-def copy_size(of: int, to: int) -> None:
+def copy_size(source: int, target: int) -> None:
     """Give a pseudo-terminal the size of a terminal."""
     with suppress(OSError):
-        fcntl.ioctl(to, termios.TIOCSWINSZ, fcntl.ioctl(of, termios.TIOCGWINSZ, bytes(_SIZE_BYTES)))
+        fcntl.ioctl(target, termios.TIOCSWINSZ, fcntl.ioctl(source, termios.TIOCGWINSZ, bytes(_SIZE_BYTES)))
 
 
 def is_foreground(terminal: int) -> bool:

@@ -41,20 +41,23 @@ class Supervisor:
     """Starts one program, forwards signals and output, and waits for it to exit.
 
     Args:
-        make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
-        renewal: what is to be done when what the program was given changes.
+        make_filter: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
+        reload_policy: what is to be done when what the program was given changes.
 
     Attributes:
         replaced: whether the program has ended because another is to take its place.
     """
 
     def __init__(
-        self, program: Program, make: Callable[[str], OutputFilter] | None = None, renewal: ReloadPolicy | None = None
+        self,
+        program: Program,
+        make_filter: Callable[[str], OutputFilter] | None = None,
+        reload_policy: ReloadPolicy | None = None,
     ) -> None:
         self._program = program
-        self._make = make
-        self._renewal = renewal
-        self._tree = CommandTree() if renewal is not None and renewal.restarts else None
+        self._make = make_filter
+        self._renewal = reload_policy
+        self._tree = CommandTree() if reload_policy is not None and reload_policy.restarts else None
         self.replaced = False
         self._is_ending = False  # whether its user has asked for that
         self._kill_at: float | None = None
@@ -134,32 +137,32 @@ class Supervisor:
         os._exit(0)
 
     def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: SignalWitness) -> None:
-        where: dict[int, int] = {}
+        redirections: dict[int, int] = {}
         if self._make is not None:
-            whole = is_foreground(0) and os.isatty(1)
-            if whole:
+            uses_terminal = is_foreground(0) and os.isatty(1)
+            if uses_terminal:
                 self._session = TerminalSession()
                 self.relays.append(OutputRelay(self._session.outer, 1, partial(self._make, "the terminal's output")))
-            terminal = os.fstat(1).st_rdev if whole else None
-            for stream in open_program_streams(besides=terminal):
+            terminal = os.fstat(1).st_rdev if uses_terminal else None
+            for stream in open_program_streams(excluded_device=terminal):
                 self._streams.append(stream)
-                make = partial(self._make, STREAM_NAMES[stream.numbers])
-                self.relays.append(OutputRelay(stream.outer, stream.target, make))
-                where.update(dict.fromkeys(stream.numbers, stream.inner))
+                make_filter = partial(self._make, STREAM_NAMES[stream.numbers])
+                self.relays.append(OutputRelay(stream.outer, stream.target, make_filter))
+                redirections.update(dict.fromkeys(stream.numbers, stream.inner))
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         if self._session is not None:
-            self._watched, self._child = self._session.start(program, where, mask)
+            self._watched, self._child = self._session.start(program, redirections, mask)
             witness.kill_on_parent_exit(self._child)
         else:
-            started = ExecStatusPipe()
+            exec_status = ExecStatusPipe()
 
-            def become() -> NoReturn:
+            def exec_program() -> NoReturn:
                 witness.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
-                started.exec_program(program, where, mask)
+                exec_status.exec_program(program, redirections, mask)
 
-            self._watched = self._child = fork_child(become)
-            started.wait(program)
+            self._watched = self._child = fork_child(exec_program)
+            exec_status.wait(program)
         if self._tree is not None:
             self._tree.set_root(self._child, self._watched)
         if ignores_children:
@@ -188,8 +191,8 @@ class Supervisor:
         """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
         return self.replaced and self._tree is not None and self._tree.includes(sender)
 
-    def _renew(self, renewal: ReloadPolicy) -> None:
-        if renewal.restarts:
+    def _renew(self, policy: ReloadPolicy) -> None:
+        if policy.restarts:
             self.replaced, self._kill_at = True, time.monotonic() + _KILL_TIMEOUT
             alarm = threading.Timer(_KILL_TIMEOUT, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
             alarm.daemon = True
@@ -197,9 +200,9 @@ class Supervisor:
             if self._session is not None:
                 self._session.interrupt = 0  # the program has survived it
         if self._tree is not None:
-            self._tree.signal_group(renewal.signal)
-        self._send(renewal.signal)
-        if renewal.restarts:
+            self._tree.signal_group(policy.signal)
+        self._send(policy.signal)
+        if policy.restarts:
             self._send(signal.SIGCONT)  # one that is stopped could not end
 
     def _end_descendants(self, signals: Collection[int]) -> None:
@@ -209,7 +212,7 @@ class Supervisor:
         if self._session is not None and self._session.interrupt:
             self.replaced, self._is_ending = False, True
 
-        def is_impatient() -> bool:
+        def should_kill_now() -> bool:
             if pending := signal.sigpending() & _ENDING & {*signals}:
                 number, sender = _wait_for_signal(pending)
                 if not self._is_echo(sender):
@@ -218,7 +221,7 @@ class Supervisor:
             return False
 
         if self.replaced or self._is_ending:
-            self._tree.end_rest(self._kill_at or time.monotonic() + _KILL_TIMEOUT, is_impatient)
+            self._tree.end_rest(self._kill_at or time.monotonic() + _KILL_TIMEOUT, should_kill_now)
 
     def _poll_status(self) -> int | None:
         """The program's status, as waitpid(2) has it, if it has ended."""
@@ -252,14 +255,18 @@ class Supervisor:
         if sender in (self._child, self._watched):
             return  # the program has signalled its parent, which is not itself
         if self._session is not None:
-            has_it = number == signal.SIGWINCH and not sender  # the kernel tells it of its own terminal's new size
+            is_delivered = (
+                number == signal.SIGWINCH and not sender
+            )  # the kernel tells it of its own terminal's new size
         else:
-            has_it = witness.group_received(number)
+            is_delivered = witness.group_received(number)
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
-                has_it = False  # it may have looked before the new size was there
-        if self._tree is not None and (number in (signal.SIGINT, signal.SIGTERM) or (has_it and number in _ENDING)):
-            self._tree.signal_group(number, is_sent=has_it)
-        if not has_it:
+                is_delivered = False  # it may have looked before the new size was there
+        if self._tree is not None and (
+            number in (signal.SIGINT, signal.SIGTERM) or (is_delivered and number in _ENDING)
+        ):
+            self._tree.signal_group(number, is_sent=is_delivered)
+        if not is_delivered:
             self._send(number)
 
     def _resize(self) -> None:
@@ -294,5 +301,5 @@ def _wait_for_signal(signals: Collection[int]) -> tuple[int, int]:
     """The next signal, and the process that sent it: 0 for the kernel, and always on macOS."""
     if sys.platform == "darwin" or not hasattr(signal, "sigwaitinfo"):
         return signal.sigwait(signals), 0
-    about = signal.sigwaitinfo(signals)
-    return about.si_signo, about.si_pid if about.si_code in _BY_PROCESS else 0
+    info = signal.sigwaitinfo(signals)
+    return info.si_signo, info.si_pid if info.si_code in _BY_PROCESS else 0

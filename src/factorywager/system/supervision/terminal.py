@@ -67,28 +67,28 @@ class TerminalSession:
         """
         outer, inner = (os.fsencode(os.ttyname(each)) for each in (_INPUT, self._inner))
         # gpg's agent asks for passphrases at the terminal that GPG_TTY names, whose keys are read here
-        named = {name: inner if value == outer else value for name, value in program.environment.items()}
-        program = program._replace(environment=named)
-        started = ExecStatusPipe()
+        environment = {name: inner if value == outer else value for name, value in program.environment.items()}
+        program = program._replace(environment=environment)
+        exec_status = ExecStatusPipe()
         read, write = os.pipe()
-        everything = dict.fromkeys((0, 1, 2), self._inner) | streams
+        redirections = dict.fromkeys((0, 1, 2), self._inner) | streams
 
         def lead() -> NoReturn:
             os.setsid()
             fcntl.ioctl(self._inner, termios.TIOCSCTTY, 0)
-            child = fork_child(lambda: self._become(started, program, everything, mask))
+            child = fork_child(lambda: self._become(exec_status, program, redirections, mask))
             with suppress(OSError):
                 os.setpgid(child, child)  # parent and child both do this, whichever runs first
-            started.release()
+            exec_status.release()
             os.write(write, _PID.pack(child))
             self._lead(child)
 
         leader = fork_child(lead)
         os.close(write)
-        said = os.read(read, _PID.size)
+        message = os.read(read, _PID.size)
         os.close(read)
-        started.wait(program)
-        (self._child,) = _PID.unpack(said)
+        exec_status.wait(program)
+        (self._child,) = _PID.unpack(message)
         os.close(self._inner)
         self.enter()
         self._typing = threading.Thread(target=self._type, name="factorywager-typing", daemon=True)
@@ -96,11 +96,11 @@ class TerminalSession:
         return leader, self._child
 
     def _become(
-        self, started: ExecStatusPipe, program: Program, streams: dict[int, int], mask: Iterable[int]
+        self, exec_status: ExecStatusPipe, program: Program, streams: dict[int, int], mask: Iterable[int]
     ) -> NoReturn:
         os.setpgid(0, 0)
         os.tcsetpgrp(self._inner, os.getpid())  # SIGTTOU is blocked
-        started.exec_program(program, streams, mask)
+        exec_status.exec_program(program, streams, mask)
 
     def _lead(self, child: int) -> NoReturn:
         redirect_to_null(0, 1, 2)
@@ -156,9 +156,9 @@ class TerminalSession:
         self.leave()
 
     def _type(self) -> None:
-        ready_within = make_poller([self._ended, _INPUT])
+        poll = make_poller([self._ended, _INPUT])
         while True:
-            if self._ended in ready_within(None):
+            if self._ended in poll(None):
                 return
             if not is_foreground(_INPUT):
                 self._is_raw = False  # the shell has taken it, and has set its own modes

@@ -136,12 +136,12 @@ def _find_base() -> str | None:
 def _delete_folder(path: str, seconds: float) -> bool:
     from shutil import rmtree
 
-    give_up = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     while True:
         rmtree(path, onerror=lambda _call, failed, _error: _discard_file(failed))
         if not os.path.lexists(path):
             return True
-        if time.monotonic() >= give_up:
+        if time.monotonic() >= deadline:
             return False
         time.sleep(_PAUSE)
 

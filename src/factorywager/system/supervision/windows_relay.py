@@ -39,7 +39,7 @@ class WindowsRelay:
 
     Args:
         target: our own descriptor, where the bytes go.
-        make: makes the filter; called on the relay's thread, when the program has written something.
+        make_filter: makes the filter; called on the relay's thread, when the program has written something.
         show: see `OutputWriter`.
 
     Attributes:
@@ -48,12 +48,12 @@ class WindowsRelay:
         is_cut: whether the stream was closed while a process that outlives the program had it.
     """
 
-    def __init__(self, target: int, make: Callable[[], OutputFilter], show: ShowText | None) -> None:
+    def __init__(self, target: int, make_filter: Callable[[], OutputFilter], show: ShowText | None) -> None:
         self.failure: str | None = None
         self.is_cut = False
         self._target = target
         self._writer = OutputWriter(target, show)
-        self._make = make
+        self._make = make_filter
         self._give_up = inf
         self._thread = threading.Thread(target=self._carry, name="factorywager-relay", daemon=True)
         # One inbound instance, which we connect to ourselves: nobody else can read it.
@@ -86,35 +86,37 @@ class WindowsRelay:
             _winapi.CloseHandle(self._source)  # a program that still writes gets an error, as from a closed reader
 
     def _filter_chunks(self) -> None:
-        made: OutputFilter | None = None
+        output_filter: OutputFilter | None = None
         for chunk in self._read_chunks():
-            if chunk and made is None:
-                made = self._make()
-            if made is not None and not self._write(made.feed(chunk) if chunk else made.pause()):
+            if chunk and output_filter is None:
+                output_filter = self._make()
+            if output_filter is not None and not self._write(
+                output_filter.feed(chunk) if chunk else output_filter.pause()
+            ):
                 return
-        if made is not None:
-            self._write(made.end(), is_last=True)
+        if output_filter is not None:
+            self._write(output_filter.end(), is_last=True)
 
     def _read_chunks(self) -> Iterator[bytes]:
         """Yield the program's bytes, and an empty chunk whenever it pauses."""
         try:
             while time.monotonic() < self._give_up:
-                reading, _ = _winapi.ReadFile(self._source, _SIZE, overlapped=True)
+                overlapped, _ = _winapi.ReadFile(self._source, _SIZE, overlapped=True)
                 try:
-                    if not _is_done(reading, PAUSE):
+                    if not _is_done(overlapped, PAUSE):
                         yield b""
-                    while not _is_done(reading, _POLL) and time.monotonic() < self._give_up:
+                    while not _is_done(overlapped, _POLL) and time.monotonic() < self._give_up:
                         pass
                 finally:
-                    reading.cancel()
-                size, _ = reading.GetOverlappedResult(True)
+                    overlapped.cancel()
+                size, _ = overlapped.GetOverlappedResult(True)
                 if size:
-                    yield reading.getbuffer() or b""
+                    yield overlapped.getbuffer() or b""
             left = _winapi.PeekNamedPipe(self._source)[0]  # a slow reader of ours must lose nothing
             while isinstance(left, int) and left > 0:
-                reading, _ = _winapi.ReadFile(self._source, left, overlapped=True)
-                left -= reading.GetOverlappedResult(True)[0]
-                yield reading.getbuffer() or b""
+                overlapped, _ = _winapi.ReadFile(self._source, left, overlapped=True)
+                left -= overlapped.GetOverlappedResult(True)[0]
+                yield overlapped.getbuffer() or b""
             _winapi.PeekNamedPipe(self._source)  # fails if no writer is left
             self.is_cut = True
         except OSError as error:
@@ -133,5 +135,5 @@ class WindowsRelay:
         return True
 
 
-def _is_done(reading: _winapi.Overlapped, seconds: float) -> bool:
-    return _winapi.WaitForSingleObject(reading.event, round(seconds * 1000)) != _winapi.WAIT_TIMEOUT
+def _is_done(overlapped: _winapi.Overlapped, seconds: float) -> bool:
+    return _winapi.WaitForSingleObject(overlapped.event, round(seconds * 1000)) != _winapi.WAIT_TIMEOUT

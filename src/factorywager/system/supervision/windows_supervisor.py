@@ -35,8 +35,8 @@ class WindowsSupervisor:
     """Starts one program, forwards its output, and waits for it to exit.
 
     Args:
-        make: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
-        renewal: when it is due, the program's whole process tree is terminated.
+        make_filter: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
+        reload_policy: when it is due, the program's whole process tree is terminated.
         show: writes filtered text to a console; without it, a console gets the bytes.
 
     Attributes:
@@ -46,13 +46,13 @@ class WindowsSupervisor:
     def __init__(
         self,
         program: Program,
-        make: Callable[[str], OutputFilter] | None = None,
-        renewal: ReloadPolicy | None = None,
+        make_filter: Callable[[str], OutputFilter] | None = None,
+        reload_policy: ReloadPolicy | None = None,
         show: ShowText | None = None,
     ) -> None:
         self._program = program
-        self._make = make
-        self._renewal = renewal
+        self._make = make_filter
+        self._renewal = reload_policy
         self._show = show
         self._relays: list[WindowsRelay] = []
         self._is_interrupted = False
@@ -66,14 +66,14 @@ class WindowsSupervisor:
         """
         # a handler, because the program would inherit SIG_IGN
         handlers = {number: signal.signal(number, self._note_interrupt) for number in (signal.SIGINT, signal.SIGBREAK)}
-        tree = Job(allows_breakaway=True)
+        job = Job(allows_breakaway=True)
         try:
             process = self._start()
-            tree.adopt(int(process._handle))  # type: ignore[attr-defined]
-            status = process.wait() if self._renewal is None else self._wait_until_due(process, tree, self._renewal)
+            job.adopt(int(process._handle))  # type: ignore[attr-defined]
+            status = process.wait() if self._renewal is None else self._wait_until_due(process, job, self._renewal)
         finally:
-            tree.disable_kill_on_close()
-            tree.close()
+            job.disable_kill_on_close()
+            job.close()
             for number, handler in handlers.items():
                 signal.signal(number, handler)
         for relay in self._relays:
@@ -100,7 +100,7 @@ class WindowsSupervisor:
         self._is_interrupted = True
 
     def _start(self) -> StartedProcess:
-        where: dict[int, int] = {}
+        redirections: dict[int, int] = {}
         if self._make is not None:
             from .relay import STREAM_NAMES
             from .windows_relay import WindowsRelay
@@ -109,20 +109,20 @@ class WindowsSupervisor:
             for numbers in group_outputs():
                 relay = WindowsRelay(numbers[0], partial(self._make, STREAM_NAMES[numbers]), self._show)
                 self._relays.append(relay)
-                where.update(dict.fromkeys(numbers, relay.inner))
+                redirections.update(dict.fromkeys(numbers, relay.inner))
         try:
-            return start_program(self._program, where, flags=SUSPENDED)
+            return start_program(self._program, redirections, flags=SUSPENDED)
         finally:
             for relay in self._relays:
                 relay.start()  # without a program, it ends at once
 
-    def _wait_until_due(self, process: StartedProcess, tree: Job, renewal: ReloadPolicy) -> int:
-        while not renewal.is_due():
+    def _wait_until_due(self, process: StartedProcess, job: Job, policy: ReloadPolicy) -> int:
+        while not policy.is_due():
             self._is_interrupted = False  # it has survived any Ctrl-C so far
             if (status := wait_for_exit(process, _POLL)) is not None:
                 return status
         self.replaced = True
-        tree.terminate()
+        job.terminate()
         process.kill()  # in case Windows did not admit it to the job
-        tree.wait_until_empty(_EXIT_TIMEOUT)
+        job.wait_until_empty(_EXIT_TIMEOUT)
         return process.wait()

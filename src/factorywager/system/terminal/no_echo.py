@@ -121,13 +121,13 @@ class NoEcho:
             raise NotImplementedError
         if number == signal.SIGCONT and self._resuming:
             return
-        before, outer = self._handlers.get(number), self._resuming
+        previous_handler, outer = self._handlers.get(number), self._resuming
         self._resuming = True
         try:
             if number != signal.SIGCONT:
                 self._restore()
-            if callable(before):
-                before(number, frame)
+            if callable(previous_handler):
+                previous_handler(number, frame)
             elif number != signal.SIGCONT:
                 signal.signal(number, signal.SIG_DFL)
                 signal.raise_signal(number)  # a stop lasts until SIGCONT; an end, for ever
@@ -159,11 +159,11 @@ class NoEcho:
         for _ in range(_MAX_STOPS):
             if self._is_foreground:
                 return
-            before = signal.getsignal(signal.SIGTTOU)
+            previous_handler = signal.getsignal(signal.SIGTTOU)
             main = threading.current_thread() is threading.main_thread()
             if main:
                 signal.signal(signal.SIGTTOU, signal.SIG_DFL)
             os.kill(os.getpid(), signal.SIGTTOU)
             if main:
-                signal.signal(signal.SIGTTOU, before)
+                signal.signal(signal.SIGTTOU, previous_handler)
         raise CanceledError("cannot prompt, because another process is using the terminal")

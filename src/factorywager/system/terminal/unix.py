@@ -63,12 +63,12 @@ class Terminal:
         if not hidden:
             self.write(question)
             return self._read_line(deadline)
-        marks = os.environ.get("TERM", "dumb") != "dumb"
+        use_bracketed_paste = os.environ.get("TERM", "dumb") != "dumb"
         with NoEcho(
             self._descriptor,
-            began=lambda: self.write(f"{_BRACKETED_PASTE_ON if marks else ''}{question}"),
+            began=lambda: self.write(f"{_BRACKETED_PASTE_ON if use_bracketed_paste else ''}{question}"),
             ended=lambda: self.write(
-                f"{_BRACKETED_PASTE_OFF}\n" if marks else "\n"
+                f"{_BRACKETED_PASTE_OFF}\n" if use_bracketed_paste else "\n"
             ),  # the one that was typed was not shown
         ) as no_echo:
             return self._read_hidden(deadline, no_echo)

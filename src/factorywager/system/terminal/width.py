@@ -53,16 +53,16 @@ def wrap_lines(text: str, available: int, indent: int = 0) -> list[str]:
 
 def _split_words(text: str, available: int) -> Iterator[str]:
     """The words, with a command in back quotes as one of them if it fits."""
-    held: list[str] = []
+    pending: list[str] = []
     quoted = False
     for word in text.split(" "):
-        held.append(word)
+        pending.append(word)
         quoted ^= word.count("`") % 2 == 1
         if not quoted:
-            whole = " ".join(held)
-            yield from [whole] if display_width(whole) <= available else held
-            held = []
-    yield from held
+            whole = " ".join(pending)
+            yield from [whole] if display_width(whole) <= available else pending
+            pending = []
+    yield from pending
 
 
 def layout_table(rows: Sequence[Sequence[str]], available: int | None, spare: Sequence[str] = ()) -> list[list[str]]:
@@ -76,8 +76,8 @@ def layout_table(rows: Sequence[Sequence[str]], available: int | None, spare: Se
     if available is not None:
         for head in spare:
             if _overflow(widths, available) > 0:
-                left = [number for number, column in enumerate(columns) if column[0] != head]
-                columns, widths = [columns[number] for number in left], [widths[number] for number in left]
+                kept = [number for number, column in enumerate(columns) if column[0] != head]
+                columns, widths = [columns[number] for number in kept], [widths[number] for number in kept]
         if _overflow(widths, available) > 0 and not _shrink_columns(widths, columns, available):
             return _layout_as_records(list(zip(*columns, strict=True)), available)
     return [_layout_row(row, widths) for row in zip(*columns, strict=True)]
@@ -90,32 +90,34 @@ def _overflow(widths: Sequence[int], available: int) -> int:
 
 def _shrink_columns(widths: list[int], columns: Sequence[Sequence[str]], available: int) -> bool:
     """Shrink the widest columns until the table fits. Return ``False`` if long words or `_READABLE` prevent that."""
-    least = [
+    min_widths = [
         max(
             _READABLE if size > 2 * _READABLE else 0,
             *(display_width(word) for cell in column for word in cell.split(" ")),
         )
         for size, column in zip(widths, columns, strict=True)
     ]
-    if _overflow(least, available) > 0:
+    if _overflow(min_widths, available) > 0:
         return False
-    widths[:] = [max(each, min(size, available)) for each, size in zip(least, widths, strict=True)]
+    widths[:] = [max(each, min(size, available)) for each, size in zip(min_widths, widths, strict=True)]
     while _overflow(widths, available) > 0:
-        widest = max((number for number, size in enumerate(widths) if size > least[number]), key=widths.__getitem__)
+        widest = max(
+            (number for number, size in enumerate(widths) if size > min_widths[number]), key=widths.__getitem__
+        )
         widths[widest] -= 1
     return True
 
 
 def _layout_as_records(rows: Sequence[Sequence[str]], available: int) -> list[list[str]]:
-    heads, *rest = rows
-    left = max(map(display_width, heads))
+    headers, *rest = rows
+    header_width = max(map(display_width, headers))
     result: list[list[str]] = [[]]
     for row in rest:
         lines = [] if len(result) == 1 else [""]
-        for head, cell in zip(heads, row, strict=True):
-            beside = available - _GAP - left
-            if all(display_width(word) <= beside for word in cell.split(" ")):
-                lines += _layout_row((head, cell), (left, beside))
+        for head, cell in zip(headers, row, strict=True):
+            cell_width = available - _GAP - header_width
+            if all(display_width(word) <= cell_width for word in cell.split(" ")):
+                lines += _layout_row((head, cell), (header_width, cell_width))
             else:
                 lines += [head, *wrap_lines(cell, available)]
         result.append(lines)

@@ -235,25 +235,25 @@ def changing(
 ) -> Make:
     """Return a driver factory that runs hooks around the first call of one method."""
 
-    def making(name: str, means: Means) -> Flow[Driver]:
+    def make_changed(name: str, means: Means) -> Flow[Driver]:
         driver: Any = yield from make(name, means)
-        asked, todo = getattr(driver, verb), [before, after]
+        original, todo = getattr(driver, verb), [before, after]
 
-        def changed(*arguments: Any, **named: Any) -> Flow[Any]:
+        def changed(*arguments: Any, **kwargs: Any) -> Flow[Any]:
             first, last = todo
             todo[:] = [None, None]
             if first is not None:
                 first()
-            result = yield from asked(*arguments, **named)
+            result = yield from original(*arguments, **kwargs)
             if last is not None:
                 last()
             return result
 
         setattr(driver, verb, changed)
-        made: Driver = driver
-        return made
+        wrapped: Driver = driver
+        return wrapped
 
-    return making
+    return make_changed
 
 
 def _raise_timeout() -> None:

@@ -247,8 +247,8 @@ class EntryConformance(Fixtures):
         shared = Secrets(store, interactive=interactive)
 
         def work(number: int) -> None:
-            for turn in range(5):
-                name = f"thread{number}-{turn}"
+            for round_number in range(5):
+                name = f"thread{number}-{round_number}"
                 shared.set(service, name, name)
                 assert shared.get(service, name) == name
                 assert shared.delete(service, name) is True

@@ -29,15 +29,15 @@ class LifeConformance(Fixtures):
     """Tests of `get_or_create`, dry runs, leases, expiry dates, observers, `SecretsManager` and `HybridConfig`."""
 
     def test_get_or_create_makes_a_value_once(self, secrets: Caller, service: str) -> None:
-        made: list[str] = []
+        calls: list[str] = []
 
         def make() -> str:
-            made.append("made")
+            calls.append("made")
             return "fresh"
 
         assert secrets.get_or_create(service, "key", make) == "fresh"
         assert secrets.get_or_create(service, "key", make) == "fresh"
-        assert made == ["made"]
+        assert calls == ["made"]
         assert secrets.get(service, "key") == "fresh"
 
     def test_get_or_create_refuses_an_empty_value(self, secrets: Caller, service: str) -> None:
@@ -55,14 +55,14 @@ class LifeConformance(Fixtures):
 
     def test_a_rehearsal_changes_nothing(self, secrets: Caller, service: str, store: Store) -> None:
         secrets.set(service, "token", "one")
-        rehearsal = DryRunOperations(store)
-        there, new = Ref(service, "token"), Ref(service, "new")
-        blocking.run(rehearsal.set(there, Secret("two")))
-        blocking.run(rehearsal.set_many(service, {"token": Secret("two"), "new": Secret("two")}))
-        with blocking.run(rehearsal.get_or_create(new, lambda: Secret("two"))).lease() as view:
+        dry_run = DryRunOperations(store)
+        existing, new = Ref(service, "token"), Ref(service, "new")
+        blocking.run(dry_run.set(existing, Secret("two")))
+        blocking.run(dry_run.set_many(service, {"token": Secret("two"), "new": Secret("two")}))
+        with blocking.run(dry_run.get_or_create(new, lambda: Secret("two"))).lease() as view:
             assert bytes(view) == b"two"
-        assert blocking.run(rehearsal.delete(there)) is True
-        assert blocking.run(rehearsal.delete(new)) is False
+        assert blocking.run(dry_run.delete(existing)) is True
+        assert blocking.run(dry_run.delete(new)) is False
         assert secrets.get(service, "token") == "one"
         assert secrets.exists(service, "new") is False
 

@@ -72,13 +72,13 @@ def needs(ability: type) -> Callable[[T], T]:
 
     def decorate(test: T) -> T:
         @wraps(test)
-        def adapted(self: Fixtures, **given: Any) -> None:
-            store: Store = given["store"]
+        def adapted(self: Fixtures, **fixtures: Any) -> None:
+            store: Store = fixtures["store"]
             if keeps(store, ability):
-                test(self, **given)
+                test(self, **fixtures)
                 return
-            with pytest.raises(ArgumentValueError, match=f"the {given['store'].name} store does not"):
-                _CAPABILITY_CALLS[ability](given.get("secrets") or given["keeping"], given["service"])
+            with pytest.raises(ArgumentValueError, match=f"the {fixtures['store'].name} store does not"):
+                _CAPABILITY_CALLS[ability](fixtures.get("secrets") or fixtures["keeping"], fixtures["service"])
 
         return adapted  # type: ignore[return-value]
 

@@ -62,10 +62,10 @@ class _WatchThread:
         self._seen[:] = [change for change in self._seen if change.name not in ("probe", "farewell")]
 
     def _ready(self) -> None:
-        turns = iter(range(10**6))
+        counter = iter(range(10**6))
 
         def reported() -> bool:
-            self._secrets.set(self._service, "probe", f"turn {next(turns)}")
+            self._secrets.set(self._service, "probe", f"turn {next(counter)}")
             return bool(self._seen)
 
         eventually(reported, "the watch reported a change")

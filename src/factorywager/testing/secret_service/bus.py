@@ -25,7 +25,7 @@ from jeepney import (
 
 from .daemon import Daemon
 from .faults import Fault, Faults
-from .tamper import damaged
+from .tamper import maybe_damage
 
 SERVICE: Final = "org.freedesktop.secrets"
 _BUS: Final = "org.freedesktop.DBus"
@@ -86,10 +86,10 @@ class MessageBus:
         """Process messages that arrived together."""
         calls = [message for message in messages if message.header.message_type is MessageType.method_call]
         if len(calls) > 1 and self._faults.strikes(Fault.REPLIES_OUT_OF_ORDER):
-            held: list[tuple[Message, str]] = []
+            pending: list[tuple[Message, str]] = []
             for call in calls:
-                self._route(client, call, lambda reply, member: held.append((reply, member)))
-            for reply, member in reversed(held):
+                self._route(client, call, lambda reply, member: pending.append((reply, member)))
+            for reply, member in reversed(pending):
                 self._reply(client, reply, member)
         else:
             for call in calls:
@@ -165,7 +165,7 @@ class MessageBus:
         if not member:
             self._send(client, reply.serialise(next(self._serials)))
             return
-        data, damage = damaged(reply, next(self._serials), self._faults, member)
+        data, damage = maybe_damage(reply, next(self._serials), self._faults, member)
         self._send(client, data)
         if damage is Fault.TRUNCATED_AND_CLOSED:
             self.detach(client)
@@ -185,16 +185,16 @@ class MessageBus:
     def _matches(self, rule: dict[str, str], signal: Message) -> bool:
         fields = signal.header.fields
         sender = fields[HeaderFields.sender]
-        own = {"type": "signal", "arg0": str(signal.body[0]) if signal.body else ""}
-        own |= {field.name: str(fields[field]) for field in fields if isinstance(field, HeaderFields)}
+        signal_fields = {"type": "signal", "arg0": str(signal.body[0]) if signal.body else ""}
+        signal_fields |= {field.name: str(fields[field]) for field in fields if isinstance(field, HeaderFields)}
         for key, wanted in rule.items():
             if key == "sender":
                 if wanted not in (sender, self._alias(sender)):
                     return False
             elif key == "path_namespace":
-                if not own["path"].startswith(wanted):
+                if not signal_fields["path"].startswith(wanted):
                     return False
-            elif own.get(key) != wanted:
+            elif signal_fields.get(key) != wanted:
                 return False
         return True
 
@@ -209,22 +209,22 @@ class MessageBus:
 
     def _answer_bus_call(self, client: Client, call: Message, member: str) -> Message:
         """The bus's own answer."""
-        asked = str(call.body[0]) if call.body else ""
+        bus_name = str(call.body[0]) if call.body else ""
         match member:
             case "AddMatch":
-                client.rules.append(_rule(asked))
-            case "RemoveMatch" if _rule(asked) in client.rules:
-                client.rules.remove(_rule(asked))
-            case "StartServiceByName" if asked == SERVICE:
+                client.rules.append(_rule(bus_name))
+            case "RemoveMatch" if _rule(bus_name) in client.rules:
+                client.rules.remove(_rule(bus_name))
+            case "StartServiceByName" if bus_name == SERVICE:
                 self.start()
-        answers = self._answers(client, asked)
+        answers = self._answers(client, bus_name)
         if member in answers:
             return new_method_return(call, *answers[member])
         if member in ("GetNameOwner", "GetConnectionUnixProcessID"):
-            return new_error(call, f"{_E}NameHasNoOwner", "s", (f"Could not get owner of name '{asked}'",))
+            return new_error(call, f"{_E}NameHasNoOwner", "s", (f"Could not get owner of name '{bus_name}'",))
         return new_error(call, f"{_E}UnknownMethod", "s", (f"The bus has no method {member}",))
 
-    def _answers(self, client: Client, asked: str) -> dict[str, tuple[str | None, tuple[Any, ...]]]:
+    def _answers(self, client: Client, bus_name: str) -> dict[str, tuple[str | None, tuple[Any, ...]]]:
         """The bus's answers by method; questions about an absent daemon have none."""
         owner = None if self.daemon is None else self.daemon.name
         answers: dict[str, tuple[str | None, tuple[Any, ...]]] = {
@@ -232,14 +232,14 @@ class MessageBus:
             "AddMatch": (None, ()),
             "RemoveMatch": (None, ()),
             "StartServiceByName": ("u", (1,)),
-            "NameHasOwner": ("b", (asked == _BUS or (asked == SERVICE and owner is not None),)),
+            "NameHasOwner": ("b", (bus_name == _BUS or (bus_name == SERVICE and owner is not None),)),
             "ListNames": ("as", ([_BUS, SERVICE],)),
             "ListActivatableNames": ("as", ([_BUS, SERVICE],)),
             "GetId": ("s", ("0" * 32,)),
             "GetConnectionUnixUser": ("u", (_read_user_id(),)),
             "Ping": (None, ()),
         }
-        if owner is not None and asked in (SERVICE, owner):
+        if owner is not None and bus_name in (SERVICE, owner):
             answers |= {"GetNameOwner": ("s", (owner,)), "GetConnectionUnixProcessID": ("u", (self._process(),))}
         return answers
 

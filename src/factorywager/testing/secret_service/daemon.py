@@ -141,12 +141,12 @@ class Daemon:
         if not locked and not self._has(Fault.PROMPTS):
             return "aoo", (objects, NO_PATH)
 
-        def act() -> Variant:
+        def action() -> Variant:
             for each in locked:
                 self._open(each)
             return "ao", objects
 
-        return "aoo", (open_now, self._prompt("unlock" if locked else "", act))
+        return "aoo", (open_now, self._prompt("unlock" if locked else "", action))
 
     def _lock(self, path: str, objects: list[str]) -> Answer:
         for each in objects:
@@ -192,7 +192,7 @@ class Daemon:
         attributes = properties.get(f"{_S}Item.Attributes", ("a{ss}", {}))[1]
         label = properties.get(f"{_S}Item.Label", ("s", ""))[1]
 
-        def act() -> Variant:
+        def action() -> Variant:
             collection.locked = False
             for item in collection.items.values() if replace else ():
                 if item.attributes == attributes:
@@ -206,32 +206,32 @@ class Daemon:
             return "o", item.path
 
         if self._writes_prompt:
-            return "oo", (NO_PATH, self._prompt("create", act))
-        return "oo", (act()[1], NO_PATH)
+            return "oo", (NO_PATH, self._prompt("create", action))
+        return "oo", (action()[1], NO_PATH)
 
     def _delete_item(self, path: str) -> Answer:
         collection, item = self._item(path)
         if collection.locked and not self._writes_prompt:
             raise CallError(_LOCKED, "Cannot delete a locked item")
 
-        def act() -> Variant:
+        def action() -> Variant:
             collection.items.pop(item.path, None)
             self._signal(collection, "ItemDeleted", item.path)
             return "s", ""
 
         if self._writes_prompt:
-            return "o", (self._prompt("delete", act),)
-        act()
+            return "o", (self._prompt("delete", action),)
+        action()
         return "o", (NO_PATH,)
 
     def _create_collection(self, path: str, properties: dict[str, Variant], alias: str) -> Answer:
-        def act() -> Variant:
-            made = self._keyring.add_collection(properties.get(f"{_S}Collection.Label", ("s", ""))[1])
+        def action() -> Variant:
+            collection = self._keyring.add_collection(properties.get(f"{_S}Collection.Label", ("s", ""))[1])
             if alias:
-                self._keyring.aliases[alias] = made.path
-            return "o", made.path
+                self._keyring.aliases[alias] = collection.path
+            return "o", collection.path
 
-        return "oo", (NO_PATH, self._prompt("create a collection", act))
+        return "oo", (NO_PATH, self._prompt("create a collection", action))
 
     def _read_alias(self, path: str, alias: str) -> Answer:
         if alias == "default" and self._faults.strikes(Fault.NO_DEFAULT_ALIAS):
@@ -248,8 +248,8 @@ class Daemon:
     def _writes_prompt(self) -> bool:
         return self._personality.write_prompts or self._has(Fault.PROMPTS)
 
-    def _prompt(self, dialog: str, act: Callable[[], Variant]) -> str:
-        return self.prompts.add(f"{ROOT}/prompt/p{next(self._numbers)}", dialog, act)
+    def _prompt(self, dialog: str, action: Callable[[], Variant]) -> str:
+        return self.prompts.add(f"{ROOT}/prompt/p{next(self._numbers)}", dialog, action)
 
     def _show(self, path: str, window: str) -> Answer:
         if not self.prompts.waits(path):
@@ -294,7 +294,7 @@ class Daemon:
         hashed = collection.locked and self._hashes(collection)
         attributes = {name: _hash(value) if hashed else value for name, value in item.attributes.items()}
         attributes |= dict.fromkeys(self._personality.adds, "")
-        own: dict[str, Variant] = {
+        item_properties: dict[str, Variant] = {
             "Attributes": ("a{ss}", {f"gkr:compat:hashed:{name}": value for name, value in attributes.items()})
             if hashed
             else ("a{ss}", attributes),
@@ -303,7 +303,11 @@ class Daemon:
             "Created": ("t", item.created),
             "Modified": ("t", item.modified),
         }
-        return own | {"Type": ("s", "org.freedesktop.Secret.Generic")} if self._personality.kinds else own
+        return (
+            item_properties | {"Type": ("s", "org.freedesktop.Secret.Generic")}
+            if self._personality.kinds
+            else item_properties
+        )
 
     # --- within -------------------------------------------------------------------------------
 
@@ -358,8 +362,8 @@ class Daemon:
         return session
 
     def _encrypt_secret(self, session: str, item: Item) -> tuple[str, bytes, bytes, str]:
-        held = b"" if self._is_locked(*self._item(item.path)) else item.value
-        iv, value = self._sessions[session][1].encrypt(held)
+        plaintext = b"" if self._is_locked(*self._item(item.path)) else item.value
+        iv, value = self._sessions[session][1].encrypt(plaintext)
         self._opened.discard((self._client, item.path))  # "allow once"
         return session, iv, value, item.content_type
 

@@ -57,10 +57,10 @@ class EncryptedSession:
         while True:
             iv = os.urandom(16)
             encryptor = Cipher(algorithms.AES(self._key), modes.CBC(iv)).encryptor()
-            sealed = encryptor.update(padded) + encryptor.finalize()
+            ciphertext = encryptor.update(padded) + encryptor.finalize()
             # With another key one value in 256 still seems to have valid padding; a test must not depend on that.
-            if self._key == self._theirs or not _can_decrypt(self._theirs, iv, sealed):
-                return iv, sealed
+            if self._key == self._theirs or not _can_decrypt(self._theirs, iv, ciphertext):
+                return iv, ciphertext
 
     def decrypt(self, iv: bytes, value: bytes) -> bytes:
         """The value; raises `WrongKeyError`."""

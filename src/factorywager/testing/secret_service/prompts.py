@@ -35,9 +35,9 @@ class Prompts:
         self._dialogs = dialogs
         self._waiting: dict[str, tuple[str, Callable[[], Variant]]] = {}
 
-    def add(self, path: str, dialog: str, act: Callable[[], Variant]) -> str:
+    def add(self, path: str, dialog: str, action: Callable[[], Variant]) -> str:
         """Add a prompt that runs an action, and return its path. Without a ``dialog`` it completes silently."""
-        self._waiting[path] = (dialog, act)
+        self._waiting[path] = (dialog, action)
         return path
 
     def waits(self, path: str) -> bool:
@@ -46,15 +46,15 @@ class Prompts:
 
     def show(self, path: str) -> Message | None:
         """Show a prompt, once; returns the signal of its completion, if it completes."""
-        dialog, act = self._waiting.pop(path)
-        asked = bool(dialog) and self.user is not User.IS_NOT_ASKED
-        if asked:
+        dialog, action = self._waiting.pop(path)
+        is_shown = bool(dialog) and self.user is not User.IS_NOT_ASKED
+        if is_shown:
             self._dialogs.append(dialog)
-        if asked and self.user is User.IS_AWAY:
+        if is_shown and self.user is User.IS_AWAY:
             return None
-        refused = asked and self.user is User.DISMISSES
-        result = ("s", "") if refused else act()
-        return new_signal(DBusAddress(path, interface=_PROMPT), "Completed", "bv", (refused, result))
+        is_dismissed = is_shown and self.user is User.DISMISSES
+        result = ("s", "") if is_dismissed else action()
+        return new_signal(DBusAddress(path, interface=_PROMPT), "Completed", "bv", (is_dismissed, result))
 
     def drop(self, path: str) -> None:
         self._waiting.pop(path, None)

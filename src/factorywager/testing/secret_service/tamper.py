@@ -25,7 +25,7 @@ DAMAGE: Final = (
 _MEBIBYTE: Final = 1 << 20
 
 
-def damaged(reply: Message, serial: int, faults: Faults, member: str) -> tuple[bytes, Fault | None]:
+def maybe_damage(reply: Message, serial: int, faults: Faults, member: str) -> tuple[bytes, Fault | None]:
     """The bytes to send, and the damage that was done to them, if any."""
     for fault in DAMAGE:
         if faults.strikes(fault, member):

@@ -13,7 +13,7 @@ import pytest
 
 from harness.brokered import Shop
 from harness.parts import require
-from harness.process import PATIENCE
+from harness.process import WAIT_TIMEOUT
 from harness.terminal import Terminal
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")]
@@ -62,13 +62,13 @@ def test_a_signal_reaches_the_commands_handler(shop: Shop, name: str, send) -> N
     with subprocess.Popen(argv, stdout=subprocess.PIPE, env=shop.env, cwd=shop.directory, process_group=0) as process:
         assert process.stdout.readline() == b"waiting\n"
         send(process.pid, getattr(signal, f"SIG{name}"))
-        assert (process.communicate(timeout=PATIENCE)[0], process.returncode) == (f"got {name}\n".encode(), 7)
+        assert (process.communicate(timeout=WAIT_TIMEOUT)[0], process.returncode) == (f"got {name}\n".encode(), 7)
 
 
 def test_a_command_that_signals_its_group_kills_only_itself(shop: Shop) -> None:
     line = f"{shlex.join(_argv(shop, 'sh', '-c', 'kill -KILL 0'))}; echo $?"
     done = subprocess.run(
-        ["sh", "-c", line], capture_output=True, env=shop.env, cwd=shop.directory, process_group=0, timeout=PATIENCE
+        ["sh", "-c", line], capture_output=True, env=shop.env, cwd=shop.directory, process_group=0, timeout=WAIT_TIMEOUT
     )
     assert done.stdout == b"137\n"
 

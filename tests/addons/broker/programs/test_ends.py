@@ -20,7 +20,7 @@ from factorywager.errors import PlatformError
 from factorywager.system import descendants, processes
 from harness.brokered import Shop
 from harness.parts import require
-from harness.process import PATIENCE, eventually
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = pytest.mark.long
 
@@ -59,7 +59,7 @@ def test_the_broker_ends_with_a_killed_command(shop: Shop, options: Sequence[str
         assert (pid == process.pid) is not bool(options)
         assert shop.processes()
         os.kill(process.pid, signal.SIGKILL)
-        assert process.wait(PATIENCE) == -signal.SIGKILL
+        assert process.wait(WAIT_TIMEOUT) == -signal.SIGKILL
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
@@ -70,7 +70,7 @@ def test_the_command_goes_on_without_its_broker(shop: Shop, which: int, number: 
         process.stdout.readline()
         brokers = eventually(lambda: (found := shop.processes())[1:] and found, "the broker, and what cleans up for it")
         os.kill(brokers[which], number)
-        out, _ = process.communicate("it goes on\n", PATIENCE)
+        out, _ = process.communicate("it goes on\n", WAIT_TIMEOUT)
         assert (process.returncode, out) == (0, "it goes on\n")
 
 
@@ -108,7 +108,7 @@ def test_a_process_without_descriptors_keeps_the_broker(shop: Shop, how: str, op
     with _started(shop, sys.executable, "-c", _WITHOUT_DESCRIPTORS[how], options=options) as process:
         process.stdout.readline()
         if how != "exec":
-            assert process.wait(PATIENCE) == 0
+            assert process.wait(WAIT_TIMEOUT) == 0
         (shop.directory / "fifo").write_text("go\n")
         eventually((shop.directory / "answer").exists, "the request has ended")
     assert (shop.directory / "answer").read_text() == '{"login": "ada"}'
@@ -132,7 +132,7 @@ def test_a_kill_before_the_command_starts_leaves_nothing(shop: Shop, victim: str
     file.write_text(file.read_text() + _SOURCE)
     assert shop("allow").status == 0
     with _started(shop, "echo", "it has started") as process:
-        out, err = process.communicate(timeout=PATIENCE)
+        out, err = process.communicate(timeout=WAIT_TIMEOUT)
         assert (out, process.returncode) == ("", status), err
 
 

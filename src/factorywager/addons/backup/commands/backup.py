@@ -96,47 +96,47 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
     if is_folder and not options.dry_run:
         local_backups.ensure_identity()
-    place = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
-    check_backup_path(place, over=options.force and not is_folder)
+    path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
+    check_backup_path(path, over=options.force and not is_folder)
     if options.install_timer is not None:
         return _install_timer(session, options, options.install_timer)
     recipients, sheets = _choose_recipients(session, options)
-    gathering = BackupCollector(session.operations)
-    lines = encode_backup(BackupHeader(session.store, datetime.now(UTC), __version__), gathering.collect_items())
+    collector = BackupCollector(session.operations)
+    lines = encode_backup(BackupHeader(session.store, datetime.now(UTC), __version__), collector.collect_items())
     if options.dry_run:
         size = sum(map(len, lines))
     else:
-        size = write_backup(place, recipients, lines, over=options.force and not is_folder)
+        size = write_backup(path, recipients, lines, over=options.force and not is_folder)
         if is_folder:
-            retention.write_index(os.path.basename(place), gathering.hashes)
-        if not gathering.lost:
+            retention.write_index(os.path.basename(path), collector.hashes)
+        if not collector.lost:
             _record_backup(session, options.file)
     removed: Sequence[str] = ()
-    is_safe = not gathering.lost and not (sheets and options.json)  # the words come last, and may not be read
+    is_safe = not collector.lost and not (sheets and options.json)  # the words come last, and may not be read
     if options.keep is not None and is_safe and not options.dry_run:
-        removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(place))
+        removed, spared = retention.prune(options.file, session.store, options.keep, os.path.basename(path))
         for name in spared:
             session.output.warning(
                 f"kept {os.path.join(options.file, name)} because it contains secrets that newer backups do not; "
                 f"restore it with `fw vault restore`, or delete it"
             )
-    entries = format_count(gathering.entries, "secret")
+    entries = format_count(collector.entries, "secret")
     notes = [
-        f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {place}",
-        *gathering.lost,
+        f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {path}",
+        *collector.lost,
     ]
     if removed:
         notes.append(f"removed {format_count(len(removed), 'older backup')}")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
         notes.append("you also have a vault; run `fw vault backup FILE --store vault` to back it up")
     failure = None
-    if gathering.lost:
-        more = f", and {len(gathering.lost) - 1} more" if gathering.lost[1:] else ""
+    if collector.lost:
+        more = f", and {len(collector.lost) - 1} more" if collector.lost[1:] else ""
         failure = CorruptError(
-            f"{gathering.lost[0]}{more}; everything else was backed up",
+            f"{collector.lost[0]}{more}; everything else was backed up",
             hint="run `fw doctor` to see what is damaged",
         )
-    document = _build_document(session, options, sheets, gathering, file=place, size=size, removed=removed)
+    document = _build_document(session, options, sheets, collector, file=path, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)
 
 
@@ -152,21 +152,21 @@ def _build_document(
     session: Session,
     options: Options,
     sheets: Sequence[Sheet],
-    gathering: BackupCollector | None = None,
+    collector: BackupCollector | None = None,
     *,
     file: str | None = None,
     size: int = 0,
     removed: Sequence[str] = (),
     timer: str | None = None,
 ) -> BackupMade:
-    runs = {} if gathering is None else gathering.runs
+    runs = {} if collector is None else collector.runs
     return {
         "store": session.store,
         "file": file,
         "size": size,
-        "entries": 0 if gathering is None else gathering.entries,
+        "entries": 0 if collector is None else collector.entries,
         "runs": {name: number for name, number in runs.items() if number},
-        "lost": [] if gathering is None else gathering.lost,
+        "lost": [] if collector is None else collector.lost,
         "sheets": [sheet.words for sheet in sheets],
         "removed": list(removed),
         "timer": timer,
@@ -218,13 +218,13 @@ def _install_timer(session: Session, options: Options, kind: str) -> Result[Back
     choose_scheduler(kind)  # fail before a recovery sheet is printed
     recipients, sheets = _choose_recipients(session, options)
     warn_if_passphrase_needed(session)
-    place = os.path.realpath(options.file)
+    directory = os.path.realpath(options.file)
     timer = ScheduledCommand(
-        f"factorywager-backup-{hash_timer_name(place, session.store)}",
-        f"Back up the {session.store} store to {place}",
-        place,
+        f"factorywager-backup-{hash_timer_name(directory, session.store)}",
+        f"Back up the {session.store} store to {directory}",
+        directory,
         (
-            *("vault", "backup", place, "--quiet", "--no-input"),
+            *("vault", "backup", directory, "--quiet", "--no-input"),
             f"--store={_name_store(session)}",
             *(f"--to={recipient}" for recipient in recipients),
             f"--keep={options.keep or _KEPT_BY_TIMER}",
@@ -232,9 +232,11 @@ def _install_timer(session: Session, options: Options, kind: str) -> Result[Back
         session.settings.given(),
         "daily",
     )
-    result = install(session, timer, kind, options, lambda made: _build_document(session, options, sheets, timer=made))
+    result = install(
+        session, timer, kind, options, lambda timer_path: _build_document(session, options, sheets, timer=timer_path)
+    )
     if not options.dry_run:
-        record_activity(place, _name_store(session))
+        record_activity(directory, _name_store(session))
     return result
 
 

@@ -66,11 +66,11 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
     if options.version is not None:
-        now = "fw restore NAME VERSION --store vault"
-        session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{now}`")
+        replacement = "fw restore NAME VERSION --store vault"
+        session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{replacement}`")
         session.settings = session.settings.under(store="vault")
-        former: Result[Any] = restore_version(session, options, options.name, options.version)
-        return former
+        result: Result[Any] = restore_version(session, options, options.name, options.version)
+        return result
     if not os.path.lexists(options.name):
         raise ArgumentValueError(
             f"file not found: {options.name}",
@@ -78,55 +78,55 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
         )
     if os.path.isdir(options.name):
         raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")
-    restoring = BackupRestorer(session.operations)
+    restorer = BackupRestorer(session.operations)
     with open_backup(options.name, partial(load_identities, session, options.name, options.key)) as backup:
-        restoring.restore(backup)
-        made = backup.head.made
-    fates = Counter(restoring.outcomes.values())
+        restorer.restore(backup)
+        created_at = backup.head.made
+    counts = Counter(restorer.outcomes.values())
     entries: list[EntryMerged] = [
-        {"fate": fate.value, "service": ref.service, "name": ref.name} for ref, fate in restoring.outcomes.items()
+        {"fate": outcome.value, "service": ref.service, "name": ref.name} for ref, outcome in restorer.outcomes.items()
     ]
     entries += [
         {"fate": "failed", "service": error.service, "name": error.name}
-        for error in restoring.failed
+        for error in restorer.failed
         if error.service is not None and error.name is not None
     ]
     document: BackupRestored = {
         "store": session.store,
         "file": options.name,
-        "made": format_iso(made),
+        "made": format_iso(created_at),
         "entries": entries,
-        "runs": {name: number for name, number in restoring.runs.items() if number},
+        "runs": {name: number for name, number in restorer.runs.items() if number},
         "dry_run": options.dry_run,
     }
-    rows = _build_rows(session, restoring)
-    changed = fates[RestoreOutcome.RESTORED] + fates[RestoreOutcome.REPLACED]
-    notes = [f"{fates[RestoreOutcome.SAME]} already matched the backup"] if fates[RestoreOutcome.SAME] else []
-    if runs := sum(restoring.runs.values()):
+    rows = _build_rows(session, restorer)
+    changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
+    notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup"] if counts[RestoreOutcome.SAME] else []
+    if runs := sum(restorer.runs.values()):
         notes.append(f"also restored the records of {format_count(runs, 'earlier run')} (for resume and undo)")
-    notes += _describe_protection(session, restoring)
-    every = format_count(len(entries), "secret")
+    notes += _describe_protection(session, restorer)
+    total = format_count(len(entries), "secret")
     return Result(
         lambda: document,
-        answer=f"{options.tense('restored', 'restore')} {changed} of {every} to the {session.store} store (backup from "
-        f"{format_local(made)})",
+        answer=f"{options.tense('restored', 'restore')} {changed} of {total} to the {session.store} store (backup from "
+        f"{format_local(created_at)})",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
-        status=EXIT_NEEDS_ATTENTION if fates[RestoreOutcome.CONFLICT] else 0,
-        failure=next(iter(restoring.failed), None),
+        status=EXIT_NEEDS_ATTENTION if counts[RestoreOutcome.CONFLICT] else 0,
+        failure=next(iter(restorer.failed), None),
     )
 
 
-def _describe_protection(session: Session, restoring: BackupRestorer) -> list[str]:
+def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str]:
     notes = [
         f"{ref} is protected in the backup; run `fw protect {format_command_argument(session, ref)}` to delete its "
         "readable copies here"
-        for ref in restoring.newly_protected
+        for ref in restorer.newly_protected
     ]
-    if restoring.skipped_runs:
-        runs = format_count(len(restoring.skipped_runs), "earlier run")
+    if restorer.skipped_runs:
+        runs = format_count(len(restorer.skipped_runs), "earlier run")
         notes.append(f"skipped the undo data of {runs}, which contains secrets that are protected now")
-    if restoring.has_other_key:
+    if restorer.has_other_key:
         notes.append(
             "the backup's protected secrets still need their own passphrase or recovery sheet; run "
             "`fw protect --rekey` to use one key for all"
@@ -134,18 +134,18 @@ def _describe_protection(session: Session, restoring: BackupRestorer) -> list[st
     return notes
 
 
-def _build_rows(session: Session, restoring: BackupRestorer) -> list[tuple[str, str, str]]:
+def _build_rows(session: Session, restorer: BackupRestorer) -> list[tuple[str, str, str]]:
     """The entries that a person should know of, the most urgent first."""
     rows = [
         ("failed", "-" if each.service is None else f"{each.service}/{each.name}", each.message)
-        for each in restoring.failed
+        for each in restorer.failed
     ]
-    for fate in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
-        refs = sorted(ref for ref, each in restoring.outcomes.items() if each is fate)
-        detail = _DETAILS[fate][not restoring.keeps_history]
+    for outcome in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
+        refs = sorted(ref for ref, each in restorer.outcomes.items() if each is outcome)
+        detail = _DETAILS[outcome][not restorer.keeps_history]
         rows += [
-            (fate.value, str(ref), detail.format(format_command_argument(session, ref))) for ref in refs[:_MAX_ROWS]
+            (outcome.value, str(ref), detail.format(format_command_argument(session, ref))) for ref in refs[:_MAX_ROWS]
         ]
         if len(refs) > _MAX_ROWS:
-            rows.append((fate.value, f"and {len(refs) - _MAX_ROWS} more", "use --json to see all"))
+            rows.append((outcome.value, f"and {len(refs) - _MAX_ROWS} more", "use --json to see all"))
     return rows

@@ -56,11 +56,11 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
         title = f"The {session.store} store, measured by `fw bench`"
         _write_chart(options.svg, chart.render_svg(title, report.format_machine_line(), results))
     document = report.build_document(__version__, session.store, options.rounds, results, absent, analysis=sentences)
-    meaning = [colorize("What this means", BOLD), *(f"  {sentence}" for sentence in sentences)]
+    explanation = [colorize("What this means", BOLD), *(f"  {sentence}" for sentence in sentences)]
     return Result(
         lambda: cast("Benchmark", document),
         table=Table(report.TABLE_HEADERS, report.build_rows(results)),
-        text="\n".join(["", *chart.render_text_bars(results), "", *meaning]),
+        text="\n".join(["", *chart.render_text_bars(results), "", *explanation]),
         note=[f"Skipped {each.name} ({each.reason})" for each in absent],
     )
 
@@ -98,8 +98,8 @@ def _run_benchmark(session: Session, bench: Bench, rounds: int) -> BenchOutcome:
         return session.run(bench.measure(rounds, show))
 
 
-def _write_chart(path: str, picture: str) -> None:
+def _write_chart(path: str, svg: str) -> None:
     try:
-        Path(path).write_text(picture, encoding="utf-8")
+        Path(path).write_text(svg, encoding="utf-8")
     except OSError as error:
         raise PLAIN.translate(error, path, "write to") from None

@@ -85,7 +85,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
             hint=f'to allow it in requests, set `deliver = "broker"` for {options.name} in factorywager.toml',
         )
     rule = options.request or _propose_rule(session, declaration)
-    can = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
+    summary = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
     if rule in declaration.requests:
         place = project.manifest.origin(options.name, "requests")[-1]
         allowed = Trust().is_allowed(project)
@@ -93,7 +93,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
             options, str(rule), place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
         )
     change = plan_rule(project, options.name, str(rule))
-    return _apply_change(session, options, project, change, [can, *list_sdk_settings(rule.host)])
+    return _apply_change(session, options, project, change, [summary, *list_sdk_settings(rule.host)])
 
 
 def _add_host(session: Session, options: Options, host: str) -> Result[RuleAdded]:

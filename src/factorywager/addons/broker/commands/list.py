@@ -109,8 +109,8 @@ def _new_row(name: str, request: str, *, is_rule: bool) -> RuleShown:
 
 def _format_usage(row: RuleShown) -> str:
     counts = {"used": row["used"], "blocked": row["refused"]}
-    said = [f"{what} {_format_times(count)}" for what, count in counts.items() if count]
-    return (", ".join(said) or "not used yet") + ("" if row["rule"] else " (no rule)")
+    parts = [f"{what} {_format_times(count)}" for what, count in counts.items() if count]
+    return (", ".join(parts) or "not used yet") + ("" if row["rule"] else " (no rule)")
 
 
 def _format_times(count: int) -> str:

@@ -61,29 +61,29 @@ class AgentOutput:
 
     def _strip_controls(self, data: bytes, *, last: bool) -> bytes:
         text = self._partial_escape + self._decoder.decode(data, last)
-        begun = None if last else _PARTIAL_ESCAPE.search(text)
-        self._partial_escape = "" if begun is None else begun[0]
+        partial_escape = None if last else _PARTIAL_ESCAPE.search(text)
+        self._partial_escape = "" if partial_escape is None else partial_escape[0]
         text = _ESCAPE_SEQUENCE.sub("", text[: len(text) - len(self._partial_escape)])
         return _NOT_PLAIN_ASCII.sub(lambda found: found[0] if found[0].isprintable() else "", text).encode()
 
     def _keep(self, data: bytes) -> None:
-        room = _HALF - len(self._head)
-        self._head += data[:room]
-        self._tail += data[room:]
+        remaining = _HALF - len(self._head)
+        self._head += data[:remaining]
+        self._tail += data[remaining:]
         if (more := len(self._tail) - _HALF) > 0:
             self._omitted += more
             del self._tail[:more]
 
 
 def run_program(
-    argv: Sequence[str], values: Mapping[str, bytes], deadline: Deadline, canceled: Event, given: bytes | None = None
+    argv: Sequence[str], values: Mapping[str, bytes], deadline: Deadline, canceled: Event, stdin: bytes | None = None
 ) -> tuple[int | None, str]:
     """Run a program without a terminal.  Whatever it leaves running in its process group is stopped with it.
 
     Args:
         argv: the program, by its absolute path, and its arguments.
         values: the values to mask in its output.
-        given: its standard input.
+        stdin: its standard input.
 
     Returns:
         Its exit status, or ``None`` if it timed out or was canceled; and its output.
@@ -105,7 +105,7 @@ def run_program(
                     return child.wait(Deadline(_POLL))
         return None
 
-    with ChildProcess(Command(argv, os.environ), input_source=given, merge_stderr=True) as child:
+    with ChildProcess(Command(argv, os.environ), input_source=stdin, merge_stderr=True) as child:
         status = follow(child, lambda: canceled.is_set() or deadline.remaining() == 0)
         if status is None:
             with stop_tree(child):

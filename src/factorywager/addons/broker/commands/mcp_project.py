@@ -77,9 +77,9 @@ class SecretsSnapshot(NamedTuple):
     @property
     def sendable(self) -> list[str]:
         """The secrets that requests may carry, and whose values no program has."""
-        given = self.manifest.agents.get("give", ())
+        revealed = self.manifest.agents.get("give", ())
         declared = self.manifest.declarations
-        return [name for name in self.stored if declared[name].requests and name not in (*given, *self.protected)]
+        return [name for name in self.stored if declared[name].requests and name not in (*revealed, *self.protected)]
 
     def check_sendable(self, name: str) -> None:
         """

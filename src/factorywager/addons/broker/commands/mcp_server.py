@@ -175,11 +175,13 @@ def _check_arguments(call: ToolCall) -> dict[str, Any]:
     schema = next(tool["inputSchema"] for tool in _TOOLS if tool["name"] == call.name)
     known = schema["properties"]
     # Gemini CLI adds `wait_for_previous` to every tool's schema, for its own scheduler
-    given = {name: value for name, value in call.arguments.items() if value is not None and name != "wait_for_previous"}
+    arguments = {
+        name: value for name, value in call.arguments.items() if value is not None and name != "wait_for_previous"
+    }
     for name in schema["required"]:
-        if name not in given:
+        if name not in arguments:
             raise ArgumentValueError(f"missing argument: `{name}`")
-    for name, value in given.items():
+    for name, value in arguments.items():
         if name not in known:
             raise ArgumentValueError(f"unknown argument: `{name}`", hint=f"use only: {', '.join(known) or 'none'}")
         kind = known[name]["type"]
@@ -187,6 +189,6 @@ def _check_arguments(call: ToolCall) -> dict[str, Any]:
         if type(value) not in _TYPES[kind] or not all(isinstance(each, str) for each in items):
             expected = f"an {kind} of strings" if kind in ("array", "object") else f"a {kind}"
             raise ArgumentValueError(f"`{name}` must be {expected}")
-    if not 0 < given.get("timeout", DEFAULT_TIMEOUT) <= MAX_TIMEOUT:
+    if not 0 < arguments.get("timeout", DEFAULT_TIMEOUT) <= MAX_TIMEOUT:
         raise ArgumentValueError(f"`timeout` is in seconds, and must be more than 0 and at most {MAX_TIMEOUT}")
-    return given
+    return arguments

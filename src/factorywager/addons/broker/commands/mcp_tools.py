@@ -73,9 +73,9 @@ class AgentTools:
         for text in (headers or {}).values():
             for found in VARIABLE_PATTERN.finditer(text):
                 now.check_sendable(found[1] or found[2])
-        asked = {"method": method, "url": url, "headers": headers or {}, "body": body, "names": now.sendable}
+        spec = {"method": method, "url": url, "headers": headers or {}, "body": body, "names": now.sendable}
         argv = self._project.build_run_argv(now, python_argv("-c", _CLIENT, IMPORT_PATH))
-        status, output = run_program(argv, now.values, deadline, self._call.canceled, json.dumps(asked).encode())
+        status, output = run_program(argv, now.values, deadline, self._call.canceled, json.dumps(spec).encode())
         head, _, text = output.partition("\n")
         try:
             answer = json.loads(head)

@@ -69,10 +69,10 @@ class PostgreSQLSession(ServerSession):
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
         proof = PasswordProof(login, self._stream.place, policy, self._stream.tls)
-        refusals = {messages.INVALID_PASSWORD}
+        rejection_codes = {messages.INVALID_PASSWORD}
         while True:
-            kind, body = self._message(refusals)
-            refusals.add(messages.POOLER_ERROR)  # from now on, the server answers to the password
+            kind, body = self._message(rejection_codes)
+            rejection_codes.add(messages.POOLER_ERROR)  # from now on, the server answers to the password
             if kind != messages.AUTHENTICATION:
                 raise PlatformError(f"{self._stream.place} does not appear to be a PostgreSQL server")
             answer = proof.answer(body)
@@ -103,16 +103,16 @@ class PostgreSQLSession(ServerSession):
                     raise failure
                 return rows
 
-    def _message(self, refusals: Collection[str] = (messages.INVALID_PASSWORD,)) -> tuple[bytes, bytes]:
+    def _message(self, rejection_codes: Collection[str] = (messages.INVALID_PASSWORD,)) -> tuple[bytes, bytes]:
         kind, size = unpack("!cI", self._stream.read(5))
         if not 4 <= size <= _MAX_MESSAGE:
             raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a PostgreSQL server")
         body = self._stream.read(size - 4)
         if kind != messages.ERROR:
             return kind, body
-        said = messages.parse_error_fields(body)
-        message, code = f"{self._stream.place}: {said.get('M', 'no reason')}", said.get("C", "")
-        if code in refusals:
+        fields = messages.parse_error_fields(body)
+        message, code = f"{self._stream.place}: {fields.get('M', 'no reason')}", fields.get("C", "")
+        if code in rejection_codes:
             raise AuthenticationError(message, native=code)
         if code[:2] in _TRANSIENT_CLASSES:
             error = UnavailableError.for_now(message)

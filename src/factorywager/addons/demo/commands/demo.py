@@ -70,10 +70,10 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
     def play() -> None:
         for scene in _SCENES:
             output.stream(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
-            said = [] if options.dry_run else sandbox.run(scene.command)
-            for line in said:
+            lines = [] if options.dry_run else sandbox.run(scene.command)
+            for line in lines:
                 output.stream("\n".join(_wrap_line(line)))
-            scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": said})
+            scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": lines})
 
     if options.dry_run:
         sandbox.check_writable()

@@ -76,8 +76,8 @@ class ExampleProject:
             self.store = "vault"
         else:
             session.run(self._operations.get(self._refs[0]))
-        named = session.settings.named_store  # with its address, if it has one
-        self._chosen = self.store if self._has_vault or named is None else named
+        named_store = session.settings.named_store  # with its address, if it has one
+        self._chosen = self.store if self._has_vault or named_store is None else named_store
         self._folder = Path(gettempdir()).resolve() / f"factorywager-demo-{os.urandom(8).hex()}"
         self._project = self._folder / "blog"
         self._home = self._folder / "home"
@@ -114,9 +114,9 @@ class ExampleProject:
         argv = [sys.executable, "-m", "factorywager", "--timeout", str(self._session.options.timeout), *words]
         status, lines = self._run_to_completion(Command(argv, self._build_environment(), str(self._project)))
         if status:
-            said = {label: text for label, _, text in (each.partition(": ") for each in lines)}
-            why = said.get("error", f"exit status {status}")
-            raise PlatformError(f"`{line}` failed: {why}", hint=said.get("hint", "run `fw doctor`"))
+            fields = {label: text for label, _, text in (each.partition(": ") for each in lines)}
+            why = fields.get("error", f"exit status {status}")
+            raise PlatformError(f"`{line}` failed: {why}", hint=fields.get("hint", "run `fw doctor`"))
         return lines
 
     def _run_to_completion(self, command: Command) -> tuple[int, list[str]]:

@@ -90,10 +90,10 @@ def list_fixes(
 
 
 class _Adviser:
-    def __init__(self, store_option: str, rehearsals: FixPlanner) -> None:
+    def __init__(self, store_option: str, planner: FixPlanner) -> None:
         self._store = store_option
         self._deadline = Deadline(_DRY_RUN_TIMEOUT)
-        self._rehearsals = rehearsals
+        self._rehearsals = planner
 
     def choose_fix(self, exposure: Exposure) -> ExposureFix:
         if exposure.kind == "ssh-key":
@@ -112,33 +112,33 @@ class _Adviser:
         is_project = exposure.kind == "dotenv" and not is_home(os.path.realpath(exposure.project or ""))
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
-    def _format_options(self, prospect: FixPreview) -> str:
-        return "".join(f" {_quote_word(word)}" for word in prospect.options) + self._store
+    def _format_options(self, preview: FixPreview) -> str:
+        return "".join(f" {_quote_word(word)}" for word in preview.options) + self._store
 
     def _fix_mcp_file(self, path: str) -> ExposureFix:
-        prospect = _run_dry_run(self._rehearsals.plan_mcp_import(path, Deadline(_DRY_RUN_TIMEOUT)))
-        command = f"fw import {quote_path(path)}{self._format_options(prospect)}"
-        return _choose_command_or_steps(ExposureFix(command, ("Then restart your agent.",)), prospect, _RETRY)
+        preview = _run_dry_run(self._rehearsals.plan_mcp_import(path, Deadline(_DRY_RUN_TIMEOUT)))
+        command = f"fw import {quote_path(path)}{self._format_options(preview)}"
+        return _choose_command_or_steps(ExposureFix(command, ("Then restart your agent.",)), preview, _RETRY)
 
     def _fix_project(self, exposure: Exposure) -> ExposureFix:
         folder = exposure.project or os.path.dirname(exposure.files[0])
-        rehearsal = self._rehearsals.plan_import(exposure, folder, self._deadline)
-        prospect = FixPreview(True) if self._deadline.passed else _run_dry_run(rehearsal)
-        if prospect.clashing:
-            return self._split_project(exposure, folder, prospect.clashing)
+        dry_run = self._rehearsals.plan_import(exposure, folder, self._deadline)
+        preview = FixPreview(True) if self._deadline.passed else _run_dry_run(dry_run)
+        if preview.clashing:
+            return self._split_project(exposure, folder, preview.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
-        named = [] if set(files) <= set(USUAL_DOTENV) else map(quote_path, files)
+        file_arguments = [] if set(files) <= set(USUAL_DOTENV) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
-        command = " ".join(["fw import", *named]) + self._format_options(prospect)
+        command = " ".join(["fw import", *file_arguments]) + self._format_options(preview)
         in_folder = partial(chain_commands, directory=quote_path(target))
-        if prospect.moves and prospect.protected:  # not automatic, because the stored value may be the newer one
+        if preview.moves and preview.protected:  # not automatic, because the stored value may be the newer one
             return _make_manual(
-                f"A protected value is already stored for {', '.join(prospect.protected)}, and cannot be compared. "
+                f"A protected value is already stored for {', '.join(preview.protected)}, and cannot be compared. "
                 f"To overwrite stored values with these, run `{in_folder(f'{command} --force')}`. "
                 "Otherwise, delete those lines and run `fw checkup` again.",
-                *prospect.notes,
+                *preview.notes,
             )
-        return _choose_command_or_steps(ExposureFix(in_folder(command)), prospect, _RETRY)
+        return _choose_command_or_steps(ExposureFix(in_folder(command)), preview, _RETRY)
 
     def _split_project(self, exposure: Exposure, folder: str, clashing: Sequence[str]) -> ExposureFix:
         """Import each clashing file from its own folder, and then the others."""
@@ -159,29 +159,31 @@ class _Adviser:
         form = "dotenv" if exposure.kind == "dotenv" else "fish" if exposure.tool == "fish" else "shell"
         if exposure.tool == "powershell" or exposure.files[0].endswith("fish_variables"):
             return _make_manual(_GENERIC_STEPS)
-        prospect = _run_dry_run(self._rehearsals.plan_migration(exposure, form, Deadline(_DRY_RUN_TIMEOUT)))
+        preview = _run_dry_run(self._rehearsals.plan_migration(exposure, form, Deadline(_DRY_RUN_TIMEOUT)))
         commands = []
         for path in exposure.files:
             recognized = registry.recognize(path)
             options = "" if recognized is not None and recognized.name == form else f" --format {form}"
-            options += f" --service shell.{slugify_path(path)}{self._format_options(prospect)}"
+            options += f" --service shell.{slugify_path(path)}{self._format_options(preview)}"
             commands.append(f"fw migrate {quote_path(path)} --replace --secrets{options}")
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."
-        return _choose_command_or_steps(ExposureFix(chain_commands(*commands), (step,)), prospect, _GENERIC_STEPS)
+        return _choose_command_or_steps(ExposureFix(chain_commands(*commands), (step,)), preview, _GENERIC_STEPS)
 
     def _fix_login(self, exposure: Exposure) -> ExposureFix:
         tool, path = exposure.tool or "", exposure.files[0]
-        by_hand = _BY_TOOL.get(tool, _GENERIC_STEPS)
+        manual_steps = _BY_TOOL.get(tool, _GENERIC_STEPS)
         command, environment = f"fw integrate {tool}{self._store}", dict(os.environ)
         if tool == "npm" and not exposure.is_in_use and path.endswith(".npmrc") and sys.platform != "win32":
             command = chain_commands(command, variables={"NPM_CONFIG_USERCONFIG": quote_path(path)})
             environment["NPM_CONFIG_USERCONFIG"] = path
         elif tool not in _INTEGRATED or not exposure.is_in_use:
-            return _make_manual(by_hand)._replace(variable=_VARIABLES.get(tool))
-        prospect = _run_dry_run(self._rehearsals.plan_integration(exposure, environment, Deadline(_DRY_RUN_TIMEOUT)))
-        return _choose_command_or_steps(ExposureFix(command, (_RUN_NPM,) if tool == "npm" else ()), prospect, by_hand)
+            return _make_manual(manual_steps)._replace(variable=_VARIABLES.get(tool))
+        preview = _run_dry_run(self._rehearsals.plan_integration(exposure, environment, Deadline(_DRY_RUN_TIMEOUT)))
+        return _choose_command_or_steps(
+            ExposureFix(command, (_RUN_NPM,) if tool == "npm" else ()), preview, manual_steps
+        )
 
 
 def _find_steps(exposure: Exposure) -> str | None:
@@ -197,9 +199,9 @@ def _find_steps(exposure: Exposure) -> str | None:
     return exposure.obstacle
 
 
-def _run_dry_run(rehearsal: Flow[FixPreview]) -> FixPreview:
+def _run_dry_run(dry_run: Flow[FixPreview]) -> FixPreview:
     try:
-        return blocking.run(rehearsal)
+        return blocking.run(dry_run)
     except DeadlineError:
         return FixPreview(True)
     except FactoryWagerError as error:
@@ -208,11 +210,11 @@ def _run_dry_run(rehearsal: Flow[FixPreview]) -> FixPreview:
         )
 
 
-def _choose_command_or_steps(fix: ExposureFix, prospect: FixPreview, by_hand: str) -> ExposureFix:
+def _choose_command_or_steps(fix: ExposureFix, preview: FixPreview, manual_steps: str) -> ExposureFix:
     """The fix if its command would work, or else the reason and the manual steps."""
-    if prospect.moves:
-        return ExposureFix(fix.command, (*fix.steps, *prospect.notes))
-    return _make_manual(*prospect.notes, *([] if prospect.has_steps else [by_hand]))
+    if preview.moves:
+        return ExposureFix(fix.command, (*fix.steps, *preview.notes))
+    return _make_manual(*preview.notes, *([] if preview.has_steps else [manual_steps]))
 
 
 def _make_manual(first: str, *more: str) -> ExposureFix:

@@ -50,12 +50,12 @@ class GitClone:
         entries = (
             entry.partition(b"\t") for entry in self._run_git("ls-tree", "-rz", "--full-tree", "HEAD").split(b"\0")
         )
-        return {name: about.rpartition(b" ")[2].decode() for about, _, name in entries}
+        return {name: metadata.rpartition(b" ")[2].decode() for metadata, _, name in entries}
 
     def _run_git(self, *arguments: str) -> bytes:
         try:
             command = git(*arguments, repository=os.path.join(self._top, ".git"))
-            finished = RunProcess(command, Deadline(_GIT_TIMEOUT), longest=_MAX_OUTPUT_BYTES).perform()
+            finished = RunProcess(command, Deadline(_GIT_TIMEOUT), max_output=_MAX_OUTPUT_BYTES).perform()
         except FactoryWagerError:
             return b""
         return b"" if finished.status else bytes(finished.output)

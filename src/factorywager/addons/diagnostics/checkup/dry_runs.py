@@ -77,10 +77,12 @@ class FixPlanner:
 
     def plan_import(self, exposure: Exposure, folder: str, deadline: Deadline) -> Flow[FixPreview]:
         """Plan `fw import` of an exposure's dotenv files in a folder."""
-        named = []
+        value_files_read = []
         for file in exposure.files:
-            named.append((yield from value_files.read_value_file(file, "dotenv", deadline)))
-        gathered = yield from gather_input(named, ServiceDefaults(DEFAULT_SERVICE, False, ()), deadline, folder)
+            value_files_read.append((yield from value_files.read_value_file(file, "dotenv", deadline)))
+        gathered = yield from gather_input(
+            value_files_read, ServiceDefaults(DEFAULT_SERVICE, False, ()), deadline, folder
+        )
         with closing(Operations(MemoryStore())) as operations:
             survey = gathered.survey
             context = ImportContext(operations, ImportSelection(), survey.top, survey.list_loadable_files(), None, None)

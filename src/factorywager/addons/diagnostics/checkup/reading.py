@@ -150,15 +150,15 @@ def _find_login(path: str, raw: bytes) -> list[str]:
     if is_list and len(text.splitlines()) == 1 and is_value(name, text):
         return ["line 1"]
     words = [(word, at) for at, line in enumerate(text.splitlines(), 1) for word in line.split()]
-    founds = [
+    found_values = [
         FoundValue(name, *each) for each in words if (is_list or len(words) == 1) and _ONE_WORD.fullmatch(each[0])
     ]
     if (known := registry.recognize(path)) is not None and known.name in ("json", "yaml", "toml", "ini"):
         with suppress(FactoryWagerError):  # nothing says that it must have this format
-            founds = known.read(raw, path, {})
+            found_values = known.read(raw, path, {})
     is_login = suggests_credentials(name) or b'"username"' in raw  # there, "key" is no index
     least, lines = Appearance.PASSWORD if is_login else Appearance.RANDOM, set[int]()
-    for found in founds:
+    for found in found_values:
         suspicion = find_suspicion(
             "api_key" if is_login and found.key.rpartition(".")[2] == "key" else found.key, found.value
         )
@@ -200,7 +200,7 @@ def _examine_mcp(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
 
 def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
     kind = _KINDS.get(source.form, "login")
-    founds: list[FoundValue] = []
+    found_values: list[FoundValue] = []
     if source.form == "text":
         names = _find_lines(raw)
     elif source.form == "token":
@@ -209,11 +209,15 @@ def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
         names = [name.decode() for name in _IN_DATABASE.findall(raw)]
     else:
         is_script = source.form == "script"
-        founds = list(_read_script(raw)) if is_script else registry.by_name(source.form).read(raw, source.path, {})
-        names = [found.key for found in founds if _is_secret(found, kind)]
+        found_values = (
+            list(_read_script(raw)) if is_script else registry.by_name(source.form).read(raw, source.path, {})
+        )
+        names = [found.key for found in found_values if _is_secret(found, kind)]
     if names:
         yield _build_exposure(source, kind, names)
-    settled = [found for found in founds if found.origin is None or found.key in names]  # not "https://u:TOKEN@$HOST"
+    settled = [
+        found for found in found_values if found.origin is None or found.key in names
+    ]  # not "https://u:TOKEN@$HOST"
     if kind != "login" and (lines := _find_lines(raw, settled)):
         yield _build_exposure(source, "text", lines)
 

@@ -106,8 +106,8 @@ def run(session: Session, options: Options) -> Result[Checkup]:
     )
 
 
-def _resolve_paths(given: Sequence[str]) -> list[str]:
-    paths = given or list(filter(None, [user_home()]))
+def _resolve_paths(arguments: Sequence[str]) -> list[str]:
+    paths = arguments or list(filter(None, [user_home()]))
     if not paths:
         raise ArgumentValueError("the current user has no home directory", hint="run `fw checkup PATH`")
     return list(dict.fromkeys(map(os.path.abspath, paths)))
@@ -122,7 +122,7 @@ def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
 
 def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -> Iterator[str]:
     """The table, and below it each manual step once.  A cell that does not fit starts a new line, and is not broken."""
-    room, notes = terminal_width(), dict[str, int]()
+    width, notes = terminal_width(), dict[str, int]()
     cells = [(["WHERE"], "WHAT", ["FIX"])]
     for where, each, fix in rows:
         numbers = [str(notes.setdefault(step.removeprefix(MANUAL_PREFIX), len(notes) + 1)) for step in fix.steps]
@@ -131,12 +131,12 @@ def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -
             variable = f" (NAME is {fix.variable})" if fix.variable else ""
             fixes.append(f"# {'then ' if fixes else ''}see note {' and '.join(numbers)}{variable}")
         cells.append(([escape_text(shorten_path(path)) for path in where], escape_text(each.what), fixes))
-    first = 2 + max(size for where, _, _ in cells for path in where if (size := display_width(path)) <= room * 9 // 20)
-    second = first + 2 + max(size for _, what, _ in cells if (size := display_width(what)) <= room * 3 // 10)
+    first = 2 + max(size for where, _, _ in cells for path in where if (size := display_width(path)) <= width * 9 // 20)
+    second = first + 2 + max(size for _, what, _ in cells if (size := display_width(what)) <= width * 3 // 10)
     for number, (where, what, fixes) in enumerate(cells):
         lines = list(where)
         for column, text in ((first, what), *((second, fix) for fix in fixes)):
-            start = next((each for each in (column, first) if each + display_width(text) <= room), 4)
+            start = next((each for each in (column, first) if each + display_width(text) <= width), 4)
             if display_width(lines[-1]) + 2 > start:
                 lines.append("")
             lines[-1] += " " * (start - display_width(lines[-1])) + text
@@ -144,4 +144,4 @@ def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -
     if notes:
         yield ""
     for step, number in notes.items():
-        yield from wrap_lines(f"{number}. {escape_text(adapt_program_name(step))}", room, len(f"{number}. "))
+        yield from wrap_lines(f"{number}. {escape_text(adapt_program_name(step))}", width, len(f"{number}. "))

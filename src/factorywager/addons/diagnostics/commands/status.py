@@ -55,7 +55,7 @@ class Options(DryRunOptions, ReadingOptions):
 def run(session: Session, options: Options) -> Result[StatusReport]:
     found = create_overview_builder(session, everywhere=options.all, unused=options.unused, paths=options.paths)
     overview = session.run(found.build())
-    needy, report = overview.needing_attention, overview.report
+    attention_items, report = overview.needing_attention, overview.report
     for warning in overview.warnings:
         session.output.warning(warning)
     gaps = [] if report is None else describe_gaps(coverage(report))
@@ -83,7 +83,7 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
             "backup": format_iso(overview.saved),
         },
         answer=format_summary(overview),
-        table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if needy else None,
+        table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if attention_items else None,
         note=[*scanned, *list_notes(overview, verbose=options.verbose), *written],
         status=EXIT_UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
     )
@@ -92,8 +92,8 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
 def _build_rows(overview: Overview) -> list[tuple[str, str, str]]:
     rows = []
     for why in AttentionReason:
-        these = [each for each in overview.needing_attention if each.why is why]
-        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in these[:_MAX_ROWS]]
-        if len(these) > _MAX_ROWS:
-            rows.append((f"and {len(these) - _MAX_ROWS} more", LABELS[why], "use --json to see all"))
+        matching = [each for each in overview.needing_attention if each.why is why]
+        rows += [(overview.get_label(each.ref), LABELS[why], each.detail) for each in matching[:_MAX_ROWS]]
+        if len(matching) > _MAX_ROWS:
+            rows.append((f"and {len(matching) - _MAX_ROWS} more", LABELS[why], "use --json to see all"))
     return rows

@@ -119,16 +119,16 @@ class OverviewBuilder:
             every = []
             for service in services:
                 every += yield from operations.list(service)
-        own = every
+        selected = every
         if not everywhere:
-            own = [info for service in services for info in every if info.service == service]
+            selected = [info for service in services for info in every if info.service == service]
         elsewhere = Counter(info.service for info in every if info.service not in services)
         saved = find_last_backup(store)
         unsaved = [info for info in every if saved is None or (info.modified is not None and info.modified > saved)]
         self._add(
             store=store,
             is_everywhere=everywhere,
-            entries=own,
+            entries=selected,
             elsewhere=elsewhere,
             listed=len(every),
             saved=saved,

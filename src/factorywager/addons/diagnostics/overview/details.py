@@ -65,13 +65,13 @@ def read_entry_details(
 
 
 def _describe_rotation(declaration: Declaration) -> list[str]:
-    said = dict(declaration.rotate or {})
-    if not said:
+    config = dict(declaration.rotate or {})
+    if not config:
         return []
-    driver = said.get("driver")
+    driver = config.get("driver")
     found = ["manual: you enter the new value"] if driver == "by-hand" else []
     found += [f"updates {driver}"] if driver not in (None, "by-hand") else []
-    found += [f"also updates {other}" for other in said.get("also", ())]
+    found += [f"also updates {other}" for other in config.get("also", ())]
     if declaration.overlap is not None:
         found.append(f"the old value stays valid for {declaration.overlap}")
     if declaration.window is not None:

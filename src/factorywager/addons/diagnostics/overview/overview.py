@@ -115,7 +115,7 @@ class Overview(OverviewFields):
             leaked=self.leaked,
             unused=self.unused or {},
             replaced=self.replaced,
-            refused=self.refused,
+            rejected=self.refused,
             differing=self.differing,
         )
 

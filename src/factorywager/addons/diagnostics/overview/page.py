@@ -77,7 +77,7 @@ class _Page:
     def lines(self) -> Iterator[str]:
         overview = self._overview
         title = overview.project or overview.store
-        needy = overview.needing_attention
+        attention_items = overview.needing_attention
         yield '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         yield '<meta name="viewport" content="width=device-width,initial-scale=1">'
         yield f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
@@ -88,9 +88,9 @@ class _Page:
         yield from (
             f"<p>{self._render_sentence(note)}</p>" for note in (*describe_missing(overview), *overview.warnings)
         )
-        if needy:
+        if attention_items:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
-            yield from map(self._render_finding, needy)
+            yield from map(self._render_finding, attention_items)
             yield "</tbody></table>"
         for service, infos in groupby(overview.entries, lambda info: info.service):
             yield f"<h2>{self._render_name(service)}</h2><table class='all'><thead>"
@@ -105,12 +105,12 @@ class _Page:
             yield from (f'<p class="quiet">{self._render_sentence(note)}</p>' for note in notes)
         yield "</body></html>"
 
-    def _render_finding(self, needy: AttentionItem) -> str:
-        tone = _TONES.get(needy.why, "soon")
-        why = f'<td class="{tone}">{LABELS[needy.why]}'
+    def _render_finding(self, item: AttentionItem) -> str:
+        tone = _TONES.get(item.why, "soon")
+        why = f'<td class="{tone}">{LABELS[item.why]}'
         return (
-            f"<tr><td>{self._render_name(self._overview.get_name(needy.ref))}{why}"
-            f"<td>{self._render_sentence(needy.detail)}</tr>"
+            f"<tr><td>{self._render_name(self._overview.get_name(item.ref))}{why}"
+            f"<td>{self._render_sentence(item.detail)}</tr>"
         )
 
     def _render_entry(self, info: Info) -> str:

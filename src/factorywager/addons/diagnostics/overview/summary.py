@@ -31,9 +31,9 @@ def format_summary(overview: Overview) -> str:
 
 def describe_outcome(overview: Overview) -> str:
     """``no problems found``, or ``2 need attention, 1 missing``."""
-    needy = len({each.ref for each in overview.needing_attention})
+    attention_count = len({each.ref for each in overview.needing_attention})
     problems = {
-        f"{needy} {'needs' if needy == 1 else 'need'} attention": needy,
+        f"{attention_count} {'needs' if attention_count == 1 else 'need'} attention": attention_count,
         f"{len(overview.missing)} missing": overview.missing,
         format_count(len(overview.warnings), "warning"): overview.warnings,
         "some could not be checked": overview.failures,
@@ -99,9 +99,11 @@ def _describe_other_services(overview: Overview) -> list[str]:
     entries = Counter(overview.elsewhere)
     if overview.is_everywhere or not entries:
         return []
-    named = join_first([f"{service} ({number})" for service, number in entries.most_common()], _MAX_LISTED)
-    everything = f"`fw status --all{overview.option}`"
-    return [f"{format_count(entries.total(), 'secret')} in other services: {named}; run {everything} to include them"]
+    listing = join_first([f"{service} ({number})" for service, number in entries.most_common()], _MAX_LISTED)
+    all_command = f"`fw status --all{overview.option}`"
+    return [
+        f"{format_count(entries.total(), 'secret')} in other services: {listing}; run {all_command} to include them"
+    ]
 
 
 def _describe_backup_state(overview: Overview) -> list[str]:

@@ -87,11 +87,11 @@ def _add_days(days: dict[int, int], times: Sequence[int], now: int) -> None:
         at = end
 
 
-def read_activity(keeper_of: Callable[[str], Operations], since: float, *, save: bool) -> Flow[Activity | None]:
+def read_activity(open_key_store: Callable[[str], Operations], since: float, *, save: bool) -> Flow[Activity | None]:
     """What the user's audit log has recorded from then on; ``None`` if there is no log.
 
     Args:
-        keeper_of: the operations on the store of that name, which has the log's key; they are closed here.
+        open_key_store: the operations on the store of that name, which has the log's key; they are closed here.
         since: seconds since 1970.
         save: as in `summarize_log`.
 
@@ -102,9 +102,9 @@ def read_activity(keeper_of: Callable[[str], Operations], since: float, *, save:
     state = read_log_state(path)
     if state is None:
         return None
-    keeper = keeper_of(state.store)
+    key_store = open_key_store(state.store)
     try:
-        seed = yield from read_seed(keeper, state)
+        seed = yield from read_seed(key_store, state)
     finally:
-        keeper.close()
+        key_store.close()
     return summarize_log(path, seed, since, save=save)

@@ -77,8 +77,8 @@ def _name_store(place: ValueLocation) -> str | None:
     """A source with an address or credentials of its own is not the store that ``--store`` would open."""
     if place.operations is None or place.source is None:
         return None
-    said = place.resolver.manifest.sources[place.source.name]
-    return said["kind"] if said.keys().isdisjoint(("address", "path", "auth")) else None
+    config = place.resolver.manifest.sources[place.source.name]
+    return config["kind"] if config.keys().isdisjoint(("address", "path", "auth")) else None
 
 
 def _find_missing(inventory: Inventory) -> Iterator[str]:

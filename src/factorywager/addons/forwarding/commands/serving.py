@@ -102,20 +102,22 @@ def _read_project(
     session: Session, options: ForwardingOptions, inventory: Inventory, snapshot: ForwardedSecrets
 ) -> tuple[list[str], list[str]]:
     """Add the selected profile's values. Returns the variables that are forwarded, and those that are held back."""
-    first, only, besides, warn = inventory.resolvers[0], options.only, options.besides, session.output.warning
+    first, only, excluded, warn = inventory.resolvers[0], options.only, options.besides, session.output.warning
     declared = [each for resolver in inventory.resolvers for each in resolver.manifest.declarations.values()]
     known = {*(each.variable for each in declared), *(each.file.variable for each in declared if each.file)}
-    first.check_names([name for name in (*only, *besides) if name not in known])
+    first.check_names([name for name in (*only, *excluded) if name not in known])
     for place in inventory.failures:
         if place.kind == "manifest":
             warn(f"cannot forward the secrets of {place.description}: {place.error}")
-    names = choose_variables(first, options.scope, only, besides, warn)
-    admits = make_name_filter(first.manifest, names, only, besides, is_scoped=options.scope is not None)
-    selected = select_folders(inventory, names, admits, warn)
-    session.allow_protected(ref for resolver, own in selected.items() for ref in resolver.list_entries(own))
+    names = choose_variables(first, options.scope, only, excluded, warn)
+    is_allowed = make_name_filter(first.manifest, names, only, excluded, is_scoped=options.scope is not None)
+    selected = select_folders(inventory, names, is_allowed, warn)
+    session.allow_protected(
+        ref for resolver, selected_names in selected.items() for ref in resolver.list_entries(selected_names)
+    )
     forwarded = []
-    for resolver, own in selected.items():
-        forwarded += session.run(add_variables(snapshot, resolver, own, None if resolver is first else warn))
+    for resolver, selected_names in selected.items():
+        forwarded += session.run(add_variables(snapshot, resolver, selected_names, None if resolver is first else warn))
     return forwarded, hold_back(snapshot, inventory, selected)
 
 

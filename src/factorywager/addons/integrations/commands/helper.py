@@ -107,9 +107,9 @@ def _choose_store(session: Session, service: str, question: CredentialRequest) -
 
         name = find_own_store(session.settings)
         if name is not None and not session.run(has_credentials(session.operations, service, question)):
-            own = session.get_cached(lambda _: session.open_store(name))
-            if session.run(has_credentials(own, service, question)):
-                return own
+            own_session = session.get_cached(lambda _: session.open_store(name))
+            if session.run(has_credentials(own_session, service, question)):
+                return own_session
     return session.operations
 
 

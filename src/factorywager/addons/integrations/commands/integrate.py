@@ -81,8 +81,8 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     result = _build_result(tool, options, outcome)
     for warning in outcome.warnings:
         session.output.warning(escape_text(warning))
-    usual = session.providers.choice(Settings.current())
-    if session.other_store is not None and session.other_store != usual.find_name(session.operations.terms()):
+    default_choice = session.providers.choice(Settings.current())
+    if session.other_store is not None and session.other_store != default_choice.find_name(session.operations.terms()):
         session.output.warning(
             f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.other_store} in its "
             f"environment"
@@ -93,11 +93,13 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
     from ..setup.integrations import Integrations
 
-    own = find_own_store(session.settings, create=bool(tool))  # under `fw ssh`, the setup must outlast the connection
+    own_store = find_own_store(
+        session.settings, create=bool(tool)
+    )  # under `fw ssh`, the setup must outlast the connection
     return Integrations(
-        session.operations if own is None else session.get_cached(lambda _: session.open_store(own)),
+        session.operations if own_store is None else session.get_cached(lambda _: session.open_store(own_store)),
         int(time.time()),
-        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own else os.environ,
+        {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own_store else os.environ,
         store=session.other_store,
         accept=make_unverified_prompt(session, tool),
         root=root,

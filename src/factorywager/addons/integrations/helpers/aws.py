@@ -24,16 +24,16 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     text = found.value.reveal() if found and found.value else ""
-    said = parse_keys(text)
-    if not said.get("AccessKeyId") or not said.get("SecretAccessKey"):
+    fields = parse_keys(text)
+    if not fields.get("AccessKeyId") or not fields.get("SecretAccessKey"):
         raise CorruptError("the value does not contain AWS credentials", hint=HINT)
-    expires = said.get("Expiration")
+    expires = fields.get("Expiration")
     if expires and _is_past(expires):
         # botocore would take them, and then report that refreshing did not help
         raise AuthenticationError(
             "the AWS session credentials have expired", hint="store new credentials under this name"
         )
-    return ToolReply(json.dumps({"Version": 1, **said}).encode() + b"\n")
+    return ToolReply(json.dumps({"Version": 1, **fields}).encode() + b"\n")
 
 
 def parse_keys(text: str) -> dict[str, str]:

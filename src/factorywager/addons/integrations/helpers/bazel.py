@@ -26,8 +26,8 @@ def reads(words: Sequence[str]) -> bool:
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
     try:
-        said: Any = json.loads(data)
-        url = said["uri"].partition("?")[0].partition("#")[0]
+        request: Any = json.loads(data)
+        url = request["uri"].partition("?")[0].partition("#")[0]
     except (ValueError, KeyError, TypeError, AttributeError):
         url = ""
     if not words or words[-1] != "get" or "://" not in url:
@@ -47,10 +47,10 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
     scheme = "Bearer"
     if found.user:
         scheme, value = "Basic", b64encode(found.user.encode() + b":" + value)
-    made: dict[str, Any] = {"headers": {"Authorization": [f"{scheme} {value.decode()}"]}}
+    response: dict[str, Any] = {"headers": {"Authorization": [f"{scheme} {value.decode()}"]}}
     if found.value.expires is not None:
-        made["expires"] = f"{found.value.expires:%Y-%m-%dT%H:%M:%SZ}"
-    return ToolReply(json.dumps(made).encode() + b"\n")
+        response["expires"] = f"{found.value.expires:%Y-%m-%dT%H:%M:%SZ}"
+    return ToolReply(json.dumps(response).encode() + b"\n")
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

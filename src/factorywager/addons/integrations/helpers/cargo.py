@@ -29,31 +29,31 @@ def options(data: bytes) -> Sequence[str]:
 
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
-    said = _parse_request(data)
-    index = str(said.get("registry", {}).get("index-url", ""))
+    request = _parse_request(data)
+    index = str(request.get("registry", {}).get("index-url", ""))
     if not index:
         raise ArgumentValueError("invalid cargo request: no registry specified")
     places = ("crates.io", index) if index in _CRATES_IO else (index, index.removeprefix("sparse+").rstrip("/"))
-    kind = said.get("kind")
+    kind = request.get("kind")
     if kind == "get":
         return CredentialRequest("cargo", "get", places)
     if kind == "logout":
         return CredentialRequest("cargo", "erase", places)
     if kind != "login":
         return _error({"kind": "operation-not-supported"})
-    token, page = said.get("token"), said.get("login-url")
+    token, page = request.get("token"), request.get("login-url")
     value = Secret(require_single_line(str(token).strip().encode(), "cargo")) if token else None
     return CredentialRequest("cargo", "store", places, value=value, prompt=f"Token from {page or places[0]}")
 
 
 def _parse_request(data: bytes) -> dict[str, Any]:
     try:
-        said = json.loads(data)
+        request = json.loads(data)
     except ValueError:
-        said = None
-    if not isinstance(said, dict) or said.get("v") != 1:
+        request = None
+    if not isinstance(request, dict) or request.get("v") != 1:
         raise ArgumentValueError("invalid cargo request: expected version 1 of the credential provider protocol")
-    return said
+    return request
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:

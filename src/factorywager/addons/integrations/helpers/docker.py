@@ -29,28 +29,30 @@ def reads(words: Sequence[str]) -> bool:
 
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
-    act = words[-1] if words else ""
-    if act == "list":
+    action = words[-1] if words else ""
+    if action == "list":
         return CredentialRequest("docker", "list")
-    if act == "store":
+    if action == "store":
         return _parse_store_request(data)
-    if act == "version":
+    if action == "version":
         return ToolReply(f"docker-credential-factorywager (factorywager) {__version__}\n".encode())
-    if act not in ("get", "erase"):
+    if action not in ("get", "erase"):
         raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
     server = data.decode("utf-8", "surrogateescape").strip()
     if not server:
         return _error_reply(_NO_SERVER)
-    return CredentialRequest("docker", "get" if act == "get" else "erase", _registry_aliases(server), None, sole=True)
+    return CredentialRequest(
+        "docker", "get" if action == "get" else "erase", _registry_aliases(server), None, sole=True
+    )
 
 
 def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:
     try:
-        said: dict[str, Any] = json.loads(data)
-        server, user, value = (str(said.get(name) or "") for name in ("ServerURL", "Username", "Secret"))
+        request: dict[str, Any] = json.loads(data)
+        server, user, value = (str(request.get(name) or "") for name in ("ServerURL", "Username", "Secret"))
     except (ValueError, AttributeError):
-        said = {}
-    if not said:  # outside of the handler: the error of `json` holds the text, and with it the secret
+        request = {}
+    if not request:  # outside of the handler: the error of `json` holds the text, and with it the secret
         raise ArgumentValueError("invalid Docker request: no credentials provided")
     if not server:
         return _error_reply(_NO_SERVER)

@@ -89,54 +89,60 @@ def reads(words: Sequence[str]) -> bool:
 
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
-    act = words[-1] if words else ""
-    if act == "capability":
+    action = words[-1] if words else ""
+    if action == "capability":
         return ToolReply(_CAPABILITIES)
-    if act not in ("get", "store", "erase"):
+    if action not in ("get", "store", "erase"):
         return ToolReply()  # gitcredentials(7): a helper ignores operations that it does not know
-    said = _parse_attributes(data)
-    places, user = _places(said), said.get("username")
-    if act == "get":
-        return CredentialRequest("git", "get", places, user, form=said.get("capabilities", ""), hidden=is_token(user))
-    return _build_store_request(places, user, said) if act == "store" else _build_erase_request(places, user, said)
+    attributes = _parse_attributes(data)
+    places, user = _places(attributes), attributes.get("username")
+    if action == "get":
+        return CredentialRequest(
+            "git", "get", places, user, form=attributes.get("capabilities", ""), hidden=is_token(user)
+        )
+    return (
+        _build_store_request(places, user, attributes)
+        if action == "store"
+        else _build_erase_request(places, user, attributes)
+    )
 
 
 def _parse_attributes(data: bytes) -> dict[str, str]:
     """Parse the attributes. If one is repeated, the last wins."""
-    said: dict[str, str] = {}
+    attributes: dict[str, str] = {}
     for each in data.decode("utf-8", "surrogateescape").split("\n"):
         key, mark, value = each.removesuffix("\r").partition("=")  # as git's own helpers read it
         if not mark:
             continue
-        said[key] = value
+        attributes[key] = value
         if key == "capability[]":
-            said["capabilities"] = f"{said.get('capabilities', '')} {value}"
+            attributes["capabilities"] = f"{attributes.get('capabilities', '')} {value}"
         if key == "state[]" and value == _ANSWERED_STATE:
-            said["answered"] = value
-    return said
+            attributes["answered"] = value
+    return attributes
 
 
-def _places(said: Mapping[str, str]) -> tuple[str, ...]:
+def _places(attributes: Mapping[str, str]) -> tuple[str, ...]:
     """The path, if git names one (credential.useHttpPath), then those above it, then the host."""
-    if "protocol" not in said or ("host" not in said and "path" not in said):
+    if "protocol" not in attributes or ("host" not in attributes and "path" not in attributes):
         raise ArgumentValueError(
             "invalid git request: expected a protocol and a host or path",
             hint="let git call this helper: run `fw integrate git`",
         )
-    root = f"{said['protocol']}://{said.get('host', '')}"
-    url = f"{root}/{said.get('path', '').strip('/')}"
-    return list_url_prefixes(url) if said.get("host") else (url,)
+    root = f"{attributes['protocol']}://{attributes.get('host', '')}"
+    url = f"{root}/{attributes.get('path', '').strip('/')}"
+    return list_url_prefixes(url) if attributes.get("host") else (url,)
 
 
 def _build_store_request(
-    places: tuple[str, ...], user: str | None, said: Mapping[str, str]
+    places: tuple[str, ...], user: str | None, attributes: Mapping[str, str]
 ) -> CredentialRequest | ToolReply:
-    user, password = normalize_account(user or "", said.get("credential") or said.get("password", ""))
-    if not password or said.get("ephemeral") == "1":
+    user, password = normalize_account(user or "", attributes.get("credential") or attributes.get("password", ""))
+    if not password or attributes.get("ephemeral") == "1":
         return ToolReply()
-    if "answered" in said:
+    if "answered" in attributes:
         return ToolReply()  # it came from the store, which need not be opened to see that
-    lines = [password, *(f"{name}={said[name]}" for name in _ATTRIBUTES if said.get(name))]
+    lines = [password, *(f"{name}={attributes[name]}" for name in _ATTRIBUTES if attributes.get(name))]
     value = Secret("\n".join(lines).encode("utf-8", "surrogateescape"))
     new = _Credential.read(value)
     question = CredentialRequest(
@@ -145,16 +151,16 @@ def _build_store_request(
     return question._replace(hidden=is_token(user))
 
 
-def _build_erase_request(places: tuple[str, ...], user: str | None, said: Mapping[str, str]) -> CredentialRequest:
-    password = said.get("credential") or said.get("password", "")
+def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: Mapping[str, str]) -> CredentialRequest:
+    password = attributes.get("credential") or attributes.get("password", "")
     if user:
         user, password = normalize_account(user, password)
     if not password:
         return CredentialRequest("git", "erase", places[:1], user)
-    refused = Secret(password.encode("utf-8", "surrogateescape"))
-    wanted = _Credential.read(refused).password
+    rejected = Secret(password.encode("utf-8", "surrogateescape"))
+    wanted = _Credential.read(rejected).password
     question = CredentialRequest(
-        "git", "erase", places, user, refused, lambda stored: _Credential.read(stored).password == wanted
+        "git", "erase", places, user, rejected, lambda stored: _Credential.read(stored).password == wanted
     )
     return question._replace(hidden=is_token(user))
 
@@ -180,10 +186,10 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
             lines.append(("username", (found.user or _TOKEN_USER).encode()))
         lines.append(("password", password))
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
-    made = [key.encode() + b"=" + require_single_line(value, "git") for key, value in lines]
-    if max(map(len, made)) > _MAX_LINE_LENGTH:
+    encoded = [key.encode() + b"=" + require_single_line(value, "git") for key, value in lines]
+    if max(map(len, encoded)) > _MAX_LINE_LENGTH:
         raise CorruptError(f"the value exceeds git's limit of {_MAX_LINE_LENGTH:,} bytes")
-    return ToolReply(b"\n".join(made) + b"\n")
+    return ToolReply(b"\n".join(encoded) + b"\n")
 
 
 def failed(error: FactoryWagerError) -> ToolReply:

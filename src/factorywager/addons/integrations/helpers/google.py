@@ -35,14 +35,14 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
         with secret.bytes as view:
             token = require_single_line(bytes(view), "google-auth")
     field = "saml_response" if question.form == _SAML else "id_token"
-    made = {"version": 1, "success": True, "token_type": question.form, field: token.decode()}
+    response = {"version": 1, "success": True, "token_type": question.form, field: token.decode()}
     if secret is not None and secret.expires is not None:
-        made["expiration_time"] = int(secret.expires.timestamp())
-    return ToolReply(json.dumps(made).encode() + b"\n")
+        response["expiration_time"] = int(secret.expires.timestamp())
+    return ToolReply(json.dumps(response).encode() + b"\n")
 
 
 def failed(error: FactoryWagerError) -> ToolReply:
     # Status 0: google-auth would show standard output in its exception, and not this message.  It reads standard error
     # as part of the answer.
-    said = {"version": 1, "success": False, "code": error.code, "message": str(error)}
-    return ToolReply(json.dumps(said).encode() + b"\n", explains=True)
+    response = {"version": 1, "success": False, "code": error.code, "message": str(error)}
+    return ToolReply(json.dumps(response).encode() + b"\n", explains=True)

@@ -49,8 +49,8 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
     expires = secret.expires if secret else None
     if expires is not None:
         status["expirationTimestamp"] = f"{expires:%Y-%m-%dT%H:%M:%SZ}"
-    made = {"apiVersion": question.form, "kind": "ExecCredential", "status": status}
-    return ToolReply(json.dumps(made).encode() + b"\n")
+    response = {"apiVersion": question.form, "kind": "ExecCredential", "status": status}
+    return ToolReply(json.dumps(response).encode() + b"\n")
 
 
 def _certificate(text: str) -> dict[str, str]:

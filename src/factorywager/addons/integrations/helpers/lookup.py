@@ -125,12 +125,12 @@ def _erase(
 ) -> Flow[FoundCredential | None]:
     """Erase only the value that the tool specifies, because a long-running program may send an old one."""
     if question.value is None:
-        own = [entry for entry in entries if question.user is None or entry.user == question.user]
-        for entry in own:
+        matching = [entry for entry in entries if question.user is None or entry.user == question.user]
+        for entry in matching:
             with suppress(CorruptError, NotFoundError):  # a damaged value, or a reference to nothing
                 if found := (yield from _read_erasable(operations, service, [entry])):
                     found[1].wipe()
-        return (yield from _delete(operations, service, own))
+        return (yield from _delete(operations, service, matching))
     found = yield from _read_erasable(operations, service, entries)
     if found is not None and _is_same(question, *found):
         return (yield from _delete(operations, service, [found[0]]))

@@ -43,8 +43,8 @@ def add_key(encoded: str, environment: Mapping[str, str]) -> Flow[None]:
     askpass = find_program(
         PROGRAM, {"PATH": os.pathsep.join([os.path.dirname(sys.argv[0]), environment.get("PATH", "")])}
     )
-    asking = {**environment, "SSH_ASKPASS": askpass, "SSH_ASKPASS_REQUIRE": "force"}
-    added = yield RunProcess(Command([ssh_add, "-q", "--", key], asking), deadline)
+    askpass_environment = {**environment, "SSH_ASKPASS": askpass, "SSH_ASKPASS_REQUIRE": "force"}
+    added = yield RunProcess(Command([ssh_add, "-q", "--", key], askpass_environment), deadline)
     if added.status != 0:
         raise PlatformError(
             f"ssh-add could not add {key}: {added.complaint.removeprefix('error: ') or f'exit status {added.status}'}",

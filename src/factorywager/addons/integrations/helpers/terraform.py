@@ -16,19 +16,19 @@ def reads(words: Sequence[str]) -> bool:
 
 
 def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) -> CredentialRequest | ToolReply:
-    act, host = words[-2:] if len(words) > 1 else ("", "")
-    if act == "get":
+    action, host = words[-2:] if len(words) > 1 else ("", "")
+    if action == "get":
         return CredentialRequest("terraform", "get", (host,))
-    if act == "forget":
+    if action == "forget":
         return CredentialRequest("terraform", "erase", (host,))
-    if act != "store":
+    if action != "store":
         raise ArgumentValueError("invalid Terraform request: expected get, store or forget, followed by a host")
     try:
-        said: Any = json.loads(data)
-        token = said["token"]
+        request: Any = json.loads(data)
+        token = request["token"]
     except (ValueError, KeyError, TypeError):
         token = None
-    if not isinstance(token, str) or not token or len(said) > 1:
+    if not isinstance(token, str) or not token or len(request) > 1:
         raise ArgumentValueError("invalid Terraform request: expected a JSON object with only a token")
     return CredentialRequest("terraform", "store", (host,), value=Secret(token))
 

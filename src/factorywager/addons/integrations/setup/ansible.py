@@ -42,13 +42,13 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     text = texts[0] or ""
     wanted = {label: f"{label}@{program}" for label in places or ("default",)}
     entry = entry_name("ansible", next(iter(wanted)))
-    if there := _LIST.search(text):
-        said = [each.strip() for each in there[1].split(",") if each.strip()]
-        if any(each.startswith(f"{label}@") and each != one for each in said for label, one in wanted.items()):
+    if match := _LIST.search(text):
+        identities = [each.strip() for each in match[1].split(",") if each.strip()]
+        if any(each.startswith(f"{label}@") and each != one for each in identities for label, one in wanted.items()):
             raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
-        more = [one for one in wanted.values() if one not in said]
+        more = [one for one in wanted.values() if one not in identities]
         if more:
-            text = f"{text[: there.start(1)]} {', '.join([*said, *more])}{text[there.end(1) :]}"
+            text = f"{text[: match.start(1)]} {', '.join([*identities, *more])}{text[match.end(1) :]}"
         return ToolChange((text,), entry=entry)
     if _OTHER.search(text):
         raise setting_conflict_error(paths[0], "another source of Ansible Vault passwords is already configured")
@@ -61,15 +61,15 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     yield from ()
     text = texts[0] or ""
-    if not (there := _LIST.search(text)):
+    if not (match := _LIST.search(text)):
         return texts
-    if others := [each.strip() for each in there[1].split(",") if each.strip() and PROGRAM not in each]:
-        return (f"{text[: there.start(1)]} {', '.join(others)}{text[there.end(1) :]}",)
-    return (drop_lines(text, lambda line: line.rstrip("\n") == there[0]),)
+    if others := [each.strip() for each in match[1].split(",") if each.strip() and PROGRAM not in each]:
+        return (f"{text[: match.start(1)]} {', '.join(others)}{text[match.end(1) :]}",)
+    return (drop_lines(text, lambda line: line.rstrip("\n") == match[0]),)
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     label = login.entry.removeprefix("ansible:")
-    said = _LIST.search(texts[0] or "")
-    clients = dict(each.strip().split("@", 1) for each in said[1].split(",") if "@" in each) if said else {}
+    match = _LIST.search(texts[0] or "")
+    clients = dict(each.strip().split("@", 1) for each in match[1].split(",") if "@" in each) if match else {}
     return (LoginCall((clients[label], "--vault-id", label), expect_output(login.value)),)

@@ -64,11 +64,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             raise ArgumentValueError("invalid AWS profile name")
         section = "default" if profile == "default" else f"profile {profile}"
         process = f"credential_process = {_quote_word(program)}{_HELPER_ARGUMENTS}{_quote_word(profile)}"
-        own = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
+        helper_lines = [line for line in _lines(config, section) if line.strip() == process or _is_own(line, profile)]
         # botocore merges the two files, and takes [profile default] for [default]
         merged = (_lines(config, section) + _lines(config, f"profile {profile}"), _lines(credentials, profile))
         for path, lines in zip(paths, merged, strict=True):
-            if any(_key(line) in _OTHER_SOURCES and line not in own for line in lines):
+            if any(_key(line) in _OTHER_SOURCES and line not in helper_lines for line in lines):
                 raise setting_conflict_error(
                     path, f"profile {profile} already gets its credentials from another source"
                 )
@@ -78,7 +78,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         name = entry_name("aws", profile)
         if found:
             values[name] = _join_keys(found)
-        if not own:
+        if not helper_lines:
             entry = entry if found else name
             config = _add_lines(config, section, process)
     return ToolChange((config, credentials), values, entry)
@@ -87,9 +87,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     config, credentials = texts
     for section, line in _walk(texts[0]):
-        if not (own := _OWN.fullmatch(line.strip())):
+        if not (match := _OWN.fullmatch(line.strip())):
             continue
-        profile, name = section.removeprefix("profile "), entry_name("aws", own[1].strip('"'))
+        profile, name = section.removeprefix("profile "), entry_name("aws", match[1].strip('"'))
         others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
         if any(_key(each) in (*_KEYS, *_OTHER_SOURCES) for each in others):
             continue
@@ -112,14 +112,17 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     section = "default" if profile == "default" else f"profile {profile}"
     processes = (line.partition("=")[2] for line in _lines(texts[0], section) if _key(line) == "credential_process")
 
-    def shows(said: str) -> bool:
-        answer = json.loads(said)
+    def check_output(output: str) -> bool:
+        answer = json.loads(output)
         return all(answer.get(name) == keys.get(name) for name in _FIELDS)
 
-    own = ("aws", "configure", "export-credentials", "--profile", profile, "--format", "process")
+    command = ("aws", "configure", "export-credentials", "--profile", profile, "--format", "process")
     return (
-        LoginCall(own, shows, environment=_OFFLINE, unknown=_UNKNOWN),
-        *(LoginCall([quoted or word for quoted, word in _WORD.findall(process)], shows) for process in processes),
+        LoginCall(command, check_output, environment=_OFFLINE, unknown=_UNKNOWN),
+        *(
+            LoginCall([quoted or word for quoted, word in _WORD.findall(process)], check_output)
+            for process in processes
+        ),
     )
 
 
@@ -127,17 +130,17 @@ def _profiles(texts: Sequence[str | None]) -> Sequence[str]:
     """The profiles whose keys are in the files, and no other source; else those that ask the store, or the default."""
     config, credentials = texts
     sections = [section for text in (credentials, config) for section, _ in _walk(text) if section]
-    plain, asking = [], []
+    plain, interactive = [], []
     for profile in dict.fromkeys(section.removeprefix("profile ") for section in sections):
-        own = _lines(config, "default" if profile == "default" else f"profile {profile}")
-        keys = {_key(line) for line in [*_lines(credentials, profile), *own]}
-        if any(_HELPER_ARGUMENTS in line for line in own):
-            asking.append(profile)
-        if any(_is_own(line, profile) for line in own):
+        section_lines = _lines(config, "default" if profile == "default" else f"profile {profile}")
+        keys = {_key(line) for line in [*_lines(credentials, profile), *section_lines]}
+        if any(_HELPER_ARGUMENTS in line for line in section_lines):
+            interactive.append(profile)
+        if any(_is_own(line, profile) for line in section_lines):
             keys.remove("credential_process")
         if keys.issuperset(_KEYS[:2]) and not keys.intersection(_OTHER_SOURCES) and _PROFILE.fullmatch(profile):
             plain.append(profile)
-    return plain or asking or ("default",)
+    return plain or interactive or ("default",)
 
 
 def _is_own(line: str, profile: str) -> bool:

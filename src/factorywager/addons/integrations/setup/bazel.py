@@ -51,9 +51,9 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     url = login.entry.removeprefix("bazel:")
-    said = re.findall(rf"--credential_helper={re.escape(url.partition('://')[2])}=([^\"\n]+)", texts[0] or "")
+    helpers = re.findall(rf"--credential_helper={re.escape(url.partition('://')[2])}=([^\"\n]+)", texts[0] or "")
 
-    def shows(said: str) -> bool:
-        return bool(json.loads(said)["headers"]["Authorization"] == [f"Bearer {login.value}"])
+    def check_output(output: str) -> bool:
+        return bool(json.loads(output)["headers"]["Authorization"] == [f"Bearer {login.value}"])
 
-    return (LoginCall((said[-1], "get"), shows, json.dumps({"uri": url})),)
+    return (LoginCall((helpers[-1], "get"), check_output, json.dumps({"uri": url})),)

@@ -86,10 +86,10 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     config, tokens = _read(text or "", paths[0]), _read(kept or "", paths[1])
     names = yield from logins.list_names("cargo")
     for table, index in _find_registries(config).items():
-        there = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
+        existing = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
         spellings = (entry_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/")))
         name = next((each for each in spellings if each in names), None)
-        if name and "token" not in (there or {}) and (token := (yield from logins.read(name))) is not None:
+        if name and "token" not in (existing or {}) and (token := (yield from logins.read(name))) is not None:
             line = f"token = {format_toml_value(token)}"
             headers = _spell_table(table)
             at = next((at for each in headers if (at := find_section(kept or "", each)) is not None), None)
@@ -105,18 +105,18 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     registry = {"index-url": "sparse+https://index.crates.io/" if index == "crates.io" else index}
     request = {"v": 1, "registry": registry, "kind": "get", "operation": "read", "args": options}
 
-    def shows(said: str) -> bool:
-        return bool(json.loads(said.splitlines()[-1])["Ok"]["token"] == login.value)
+    def check_output(output: str) -> bool:
+        return bool(json.loads(output.splitlines()[-1])["Ok"]["token"] == login.value)
 
-    return (LoginCall((program, "--cargo-plugin"), shows, f"{json.dumps(request)}\n"),)
+    return (LoginCall((program, "--cargo-plugin"), check_output, f"{json.dumps(request)}\n"),)
 
 
 def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:
     """The index of each registry that asks the global providers, by the path of its table."""
     known: dict[tuple[str, ...], str] = {} if _PROVIDER in config.get("registry", {}) else {("registry",): "crates.io"}
-    for name, said in config.get("registries", {}).items():
-        if isinstance(said, dict) and "index" in said and _PROVIDER not in said:
-            known["registries", name] = str(said["index"])
+    for name, settings in config.get("registries", {}).items():
+        if isinstance(settings, dict) and "index" in settings and _PROVIDER not in settings:
+            known["registries", name] = str(settings["index"])
     return known
 
 

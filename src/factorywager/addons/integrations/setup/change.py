@@ -130,13 +130,15 @@ def parse_json_object(text: str | None, path: str) -> dict[str, Any]:
     return document
 
 
-def format_json_like(document: Mapping[str, Any], like: str | None) -> str:
+def format_json_like(document: Mapping[str, Any], template: str | None) -> str:
     """JSON as docker and terraform write it, with the indentation of the former text."""
     import json
 
-    _, _, first = (like or "").partition("\n")
+    _, _, first = (template or "").partition("\n")
     indent = first[: len(first) - len(first.lstrip(" \t"))] or "\t"
-    return json.dumps(document, indent=indent, ensure_ascii=False) + ("\n" if like and like.endswith("\n") else "")
+    return json.dumps(document, indent=indent, ensure_ascii=False) + (
+        "\n" if template and template.endswith("\n") else ""
+    )
 
 
 def setting_conflict_error(path: str, what: str) -> ConflictError:
@@ -184,4 +186,4 @@ class LoginCall(NamedTuple):
 
 def expect_output(value: str) -> Callable[[str], bool]:
     """Return a check that the output is exactly this value, with an optional trailing newline."""
-    return lambda said: said.rstrip("\r\n") == value.rstrip("\r\n")
+    return lambda output: output.rstrip("\r\n") == value.rstrip("\r\n")

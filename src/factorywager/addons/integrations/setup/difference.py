@@ -18,8 +18,8 @@ def format_diff(before: str, after: str, signs: str = "-+") -> list[str]:
     old, new = ([line.strip().removesuffix(",") for line in text.splitlines()] for text in (before, after))
     written = [line.removesuffix(",").expandtabs(4) for line in after.splitlines()]
     lines = []
-    for act, begin, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
-        if act != "equal":
+    for opcode, begin, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
+        if opcode != "equal":
             lines += [f"{signs[0]} {_mask_value(line)}" for line in old[begin:end]]
             lines += [
                 f"{signs[1]} {_mask_value(written[at]) if new[at] in old else written[at]}" for at in range(first, last)

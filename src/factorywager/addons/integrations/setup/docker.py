@@ -43,8 +43,8 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     helpers = dict(document.get("credHelpers") or {})
     elsewhere = _find_in_creds_store(document, logins, helpers)
     values: dict[str, str] = {}
-    own = [key for key in logins if _host(key) not in elsewhere and helpers.get(_host(key), _OWN) == _OWN]
-    for registry in dict.fromkeys(map(_host, chosen or own or logins or (_HUB,))):
+    movable = [key for key in logins if _host(key) not in elsewhere and helpers.get(_host(key), _OWN) == _OWN]
+    for registry in dict.fromkeys(map(_host, chosen or movable or logins or (_HUB,))):
         if helpers.get(registry, _OWN) != _OWN:
             raise setting_conflict_error(paths[0], f"{registry} already uses the credential helper {helpers[registry]}")
         if registry in elsewhere:
@@ -77,8 +77,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)
         if any(isinstance(auths[key], dict) and any(map(auths[key].get, _LOGIN)) for key in keys):
             continue
-        asked = docker_helper.question(["get"], registry.encode(), {})
-        places = asked.places if isinstance(asked, CredentialRequest) else ()
+        question = docker_helper.question(["get"], registry.encode(), {})
+        places = question.places if isinstance(question, CredentialRequest) else ()
         name = next((name for place in places for name in accounts if accounts[name][0] == place), None)
         if name is None:
             logins.omit(entry_name("docker", registry), "it is not in the store")
@@ -98,11 +98,11 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     registry, user = parse_entry_name("docker", login.entry) or ("", "")
     helper = parse_json_object(texts[0], paths[0])["credHelpers"][registry]
 
-    def shows(said: str) -> bool:
-        answer = json.loads(said)
+    def check_output(output: str) -> bool:
+        answer = json.loads(output)
         return bool(answer["Username"] == user and answer["Secret"] == login.value)
 
-    return (LoginCall((f"docker-credential-{helper}", "get"), shows, registry),)
+    return (LoginCall((f"docker-credential-{helper}", "get"), check_output, registry),)
 
 
 def _host(registry: str) -> str:

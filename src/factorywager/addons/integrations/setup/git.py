@@ -51,11 +51,11 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     if environment.get("APPDATA") and not environment.get("XDG_CONFIG_HOME") and exists(f"{roaming}/config"):
         others = roaming
     kept = (f"{home}/.git-credentials", f"{others}/credentials")
-    if named := environment.get("GIT_CONFIG_GLOBAL"):
-        return (named, *kept)
-    own = f"{home}/.gitconfig"
+    if override := environment.get("GIT_CONFIG_GLOBAL"):
+        return (override, *kept)
+    default_path = f"{home}/.gitconfig"
     other = f"{others}/config"
-    return (other if exists(other) and not exists(own) else own, *kept)
+    return (other if exists(other) and not exists(default_path) else default_path, *kept)
 
 
 def plan_change(
@@ -123,17 +123,17 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     )
     text, urls, order = _without_sections(texts[0] or "", (yield from logins.list_names("git")), elsewhere)
     kept = list(texts[1:])
-    there: dict[str, str] = {}
+    existing: dict[str, str] = {}
     for each in kept:
-        _without_logins(each, (), (), there, by_path=False)
-    accounts = {name: parse_entry_name("git", name) or ("", "") for name in order if name not in there}
+        _without_logins(each, (), (), existing, by_path=False)
+    accounts = {name: parse_entry_name("git", name) or ("", "") for name in order if name not in existing}
     lines: dict[tuple[str, str], str] = {}
     for name, (place, user) in accounts.items():
         if not any(covers_url(url, place) for url in urls):
             continue
         # Plaintext is of use only to `git credential-store`.
-        was_there = logins.was_moved(name) or (logins.moved is None and kept != [None, None])
-        if not was_there and not _uses_store(place, paths, settings):
+        existed = logins.was_moved(name) or (logins.moved is None and kept != [None, None])
+        if not existed and not _uses_store(place, paths, settings):
             logins.omit(name, "git has no file for it, and will prompt")
         elif (value := (yield from logins.read(name, multiline=True))) is not None:
             password, *attributes = value.splitlines()
@@ -156,16 +156,16 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     url, user = parse_entry_name("git", login.entry) or ("", "")
     scheme, _, rest = url.partition("://")
     host, _, path = rest.partition("/")
-    said = {"protocol": scheme, "host": host, "path": path, "username": user}
-    request = "".join(f"{key}={value}\n" for key, value in said.items() if value) + "\n"
+    attributes = {"protocol": scheme, "host": host, "path": path, "username": user}
+    request = "".join(f"{key}={value}\n" for key, value in attributes.items() if value) + "\n"
     # An empty GIT_ASKPASS keeps git from starting any other (git's prompt.c).
     quiet = {"GIT_TERMINAL_PROMPT": "0", "GIT_ASKPASS": "", "GCM_INTERACTIVE": "never"}
 
-    def shows(said: str) -> bool:
-        return f"password={login.value}" in said.split("\n")
+    def check_output(output: str) -> bool:
+        return f"password={login.value}" in output.split("\n")
 
-    own = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
-    return (LoginCall(own, shows, request, quiet), LoginCall((PROGRAM, "get"), shows, request))
+    command = ("git", *(("-c", "credential.useHttpPath=true") if path else ()), "credential", "fill")
+    return (LoginCall(command, check_output, request, quiet), LoginCall((PROGRAM, "get"), check_output, request))
 
 
 def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[str, list[str], list[str]]:

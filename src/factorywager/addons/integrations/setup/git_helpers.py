@@ -84,9 +84,11 @@ def find_overrides(config: GitConfig, added: Sequence[GitSetting] = ()) -> list[
             reset = next(each for each in reversed(matching) if not each.value)
             if reset.url and reset.origin in (*earlier, *(each.origin for each in added)):
                 continue  # a host that keeps its own helper
-            asked = _describe(others) or "no helper"
+            description = _describe(others) or "no helper"
             fix = f"remove the empty credential.helper from {_describe_origin(reset)}"
-            found.append((f"git uses {asked} instead of the store{f' for {reset.url}' if reset.url else ''}", fix))
+            found.append(
+                (f"git uses {description} instead of the store{f' for {reset.url}' if reset.url else ''}", fix)
+            )
         else:
             for each in others:
                 warning = f"git also uses {_describe([each])} and saves credentials there"

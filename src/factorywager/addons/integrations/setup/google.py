@@ -37,8 +37,8 @@ _ADVICE: Final = "set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-aut
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """The file of the application default credentials."""
     directory = environment.get("APPDATA") or f"{home}/.config"  # google-auth, _cloud_sdk.py
-    own = environment.get("CLOUDSDK_CONFIG") or f"{directory}/gcloud"
-    return (environment.get("GOOGLE_APPLICATION_CREDENTIALS") or f"{own}/application_default_credentials.json",)
+    config_dir = environment.get("CLOUDSDK_CONFIG") or f"{directory}/gcloud"
+    return (environment.get("GOOGLE_APPLICATION_CREDENTIALS") or f"{config_dir}/application_default_credentials.json",)
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
@@ -86,9 +86,9 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         "GOOGLE_EXTERNAL_ACCOUNT_INTERACTIVE": "0",
     }
 
-    def shows(said: str) -> bool:
-        answer = json.loads(said)
+    def check_output(output: str) -> bool:
+        answer = json.loads(output)
         return bool((answer.get("id_token") or answer["saml_response"]) == login.value)
 
     command = document["credential_source"]["executable"]["command"]
-    return (LoginCall(shlex.split(command), shows, environment=variables),)
+    return (LoginCall(shlex.split(command), check_output, environment=variables),)

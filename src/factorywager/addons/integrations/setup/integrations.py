@@ -130,8 +130,8 @@ class Integrations:
                 f"exits",
                 hint="choose another store with FACTORYWAGER_STORE",
             )
-        rehearsing = self._operations.caller.rehearsing
-        if not rehearsing:
+        is_dry_run = self._operations.caller.rehearsing
+        if not is_dry_run:
             yield from self._recover(tool)
         paths = tool_paths(tool, self._environment, self._root)
         before = {path: read_text(path) for path in paths}
@@ -143,27 +143,27 @@ class Integrations:
         files = list_changes(before, after)
         logins = [_as_login(*each) for each in values.items()]
         stored = [describe_login(login) for login in logins]
-        there = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
-        missing = change.entry if there is None else None
-        asked: Sequence[Verification] = ()
+        existing = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
+        missing = change.entry if existing is None else None
+        verifications: Sequence[Verification] = ()
         earlier: dict[Entry, str | None] = {}
         if files:
-            if change.entry and there is not None:
-                logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), there)))
+            if change.entry and existing is not None:
+                logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), existing)))
             calls = {login: module.calls(login, paths, change.texts) for login in logins}
-            asking = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
-            if rehearsing:
+            verifier = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
+            if is_dry_run:
                 yield from self._store(values, earlier)
                 yield from self._records.check_writable()
                 check_writable(files)
-                asked = [asking.plan(*each) for each in calls.items()]
+                verifications = [verifier.plan(*each) for each in calls.items()]
             else:
-                asked = yield from self._move(
-                    tool, paths, before, after, values, earlier, asking, calls, change.warnings
+                verifications = yield from self._move(
+                    tool, paths, before, after, values, earlier, verifier, calls, change.warnings
                 )
         replaced = [_describe(entry) for entry, value in earlier.items() if value is not None]
         advice = change.advice if files else None
-        return IntegrationOutcome(files, stored, missing, advice, asked, change.warnings, replaced)
+        return IntegrationOutcome(files, stored, missing, advice, verifications, change.warnings, replaced)
 
     def undo(self, tool: str) -> Flow[IntegrationOutcome]:
         """Remove our setting from a tool's files, and write back its credentials; entries stay.
@@ -174,7 +174,7 @@ class Integrations:
             NotFoundError: the tool is not set up.
             ConflictError: our setting has been edited; then all files are left as they are.
         """
-        ledger = None if self._operations.caller.rehearsing else (yield from self._open_writer())
+        writer = None if self._operations.caller.rehearsing else (yield from self._open_writer())
         try:
             paths, runs = tool_paths(tool, self._environment, self._root), []
             for journal in (yield from self._records.journals()):
@@ -184,14 +184,14 @@ class Integrations:
             logins = StoredLogins(self._environment, self._operations)
             present, undone = yield from plan_undo(tool, paths, runs, logins, (yield from self._records.fingerprints()))
             files = list_changes(present, undone)
-            if ledger is None:
+            if writer is None:
                 yield from self._records.check_writable()
                 check_writable(files)
             else:
                 _restore_files(files)
-                yield from ledger.drop(*(run.journal for run in runs))
+                yield from writer.drop(*(run.journal for run in runs))
         finally:
-            self._close(ledger)
+            self._close(writer)
         if not files:
             raise NotFoundError(
                 f"nothing to undo: {tool} is not set up in {paths[0]}",
@@ -265,36 +265,36 @@ class Integrations:
         after: Texts,
         values: Mapping[Entry, str],
         earlier: dict[Entry, str | None],
-        asking: LoginVerifier,
+        verifier: LoginVerifier,
         calls: Mapping[ToolLogin, Sequence[LoginCall]],
         warnings: Sequence[str],
     ) -> Flow[list[Verification]]:
         """Store the credentials, rewrite the files, and verify that the tool gets them; or change nothing."""
         files = list_changes(before, after)
         journal: Journal[IntegrationRecord] | None = None
-        ledger = yield from self._open_writer()
+        writer = yield from self._open_writer()
         try:
             try:
-                prints = ledger.fingerprints
-                layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, prints)
+                fingerprints = writer.fingerprints
+                layouts = yield from record_layouts(tool, paths, before, after, values, self._environment, fingerprints)
                 yield from self._store(values, earlier)
                 notes = [IntegrationRecord(tool, path, before[path] is None) for path in paths]
-                journal = yield from ledger.begin(notes, encode_run([*values], layouts), self._now)
+                journal = yield from writer.begin(notes, encode_run([*values], layouts), self._now)
                 for each in files:
                     write_change(each)
-                asked = []
-                for login, ways in calls.items():
+                verifications = []
+                for login, login_calls in calls.items():
                     try:
-                        asked.append((yield from asking.verify(login, ways)))
+                        verifications.append((yield from verifier.verify(login, login_calls)))
                     except LockedError:
                         if not self._accept(describe_login(login)):
                             raise
-                        asked.append(asking.plan(login, ways))
+                        verifications.append(verifier.plan(login, login_calls))
                     except PlatformError as error:
                         error.hint = "; ".join(warnings) or error.hint  # the likely cause
                         raise
-                yield from ledger.set_stage(journal, Stage.DONE)
-                return asked
+                yield from writer.set_stage(journal, Stage.DONE)
+                return verifications
             except (Exception, KeyboardInterrupt):
                 if journal is not None:
                     written = [each for each in files if read_text(each.path) != before[each.path]]
@@ -305,18 +305,18 @@ class Integrations:
                 for entry, value in earlier.items():
                     yield from self._write(entry, value)
                 if journal is not None:
-                    yield from ledger.drop(journal)
+                    yield from writer.drop(journal)
                 raise
         finally:
-            self._close(ledger)
+            self._close(writer)
 
     def _recover(self, tool: str) -> Flow[None]:
         """Roll back a change that a killed process left unfinished, since it may never have been verified."""
         if not any(map(partial(_is_interrupted, tool), (yield from self._records.journals()))):
             return
-        ledger = yield from self._open_writer()
+        writer = yield from self._open_writer()
         try:
-            for journal in reversed((yield from ledger.journals())):
+            for journal in reversed((yield from writer.journals())):
                 if not _is_interrupted(tool, journal):
                     continue
                 run = yield from read_run(self._records, journal)
@@ -324,32 +324,32 @@ class Integrations:
                 logins = StoredLogins(self._environment, self._operations)
                 for service, name in run.entries:
                     yield from logins.read(name, service, multiline=True)
-                rebuilt = yield from rebuild_files(tool, run, present, logins, ledger.fingerprints)
+                rebuilt = yield from rebuild_files(tool, run, present, logins, writer.fingerprints)
                 # A new file has no credential, and another tool may share it by now.
                 if rebuilt.keys() >= {*run.changed} - {item.path for item in journal.items if item.new}:
                     _restore_files(list_changes(present, rebuilt))
-                    yield from ledger.drop(journal)
+                    yield from writer.drop(journal)
                 else:  # this change completes it, and `--undo` reverts both
-                    yield from ledger.set_stage(journal, Stage.DONE)
+                    yield from writer.set_stage(journal, Stage.DONE)
         finally:
-            self._close(ledger)
+            self._close(writer)
 
     def _open_writer(self) -> Flow[JournalWriter[IntegrationRecord]]:
         """Open the journal writer, and remove the files that a killed process left behind."""
-        ledger = yield from self._records.open_writer()
+        writer = yield from self._records.open_writer()
         try:
-            for journal in (yield from ledger.journals()):
+            for journal in (yield from writer.journals()):
                 for note in journal.items:
                     make_draft(note.path).remove()
         except BaseException:
-            ledger.close()
+            writer.close()
             raise
-        return ledger
+        return writer
 
-    def _close(self, ledger: JournalWriter[IntegrationRecord] | None) -> None:
+    def _close(self, writer: JournalWriter[IntegrationRecord] | None) -> None:
         self._records.close()
-        if ledger is not None:
-            ledger.close()
+        if writer is not None:
+            writer.close()
 
 
 def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:

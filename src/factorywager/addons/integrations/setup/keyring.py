@@ -35,16 +35,16 @@ _REFERENCE: Final = re.compile(rf"[\s=\"']{SCHEME}")
 _COMMENT: Final = re.compile(r"(?:^|\s)[#;].*", re.DOTALL)
 
 
-def command_path(environment: Mapping[str, str], home: str, exists: Exists, leave_out: Sequence[str] = ()) -> str:
+def command_path(environment: Mapping[str, str], home: str, exists: Exists, excluded: Sequence[str] = ()) -> str:
     """The path of the first ``keyring``; if there is none, a path beside our program.
 
     Args:
-        leave_out: directories of the path in which it would not be found.
+        excluded: directories of the path in which it would not be found.
     """
     ending = ".exe" if environment.get("APPDATA") else ""
-    there = [each for each in split_path_list(environment.get("PATH", ""), environment) if each not in leave_out]
+    directories = [each for each in split_path_list(environment.get("PATH", ""), environment) if each not in excluded]
     for name in ("keyring", PROGRAM):
-        for directory in there:
+        for directory in directories:
             if exists(f"{directory}/{name}{ending}"):
                 return f"{directory}/keyring{ending}"
     return f"{home}/.local/bin/keyring{ending}"
@@ -73,12 +73,16 @@ def find_setting(paths: Sequence[str], texts: Sequence[str | None]) -> str | Non
 
 
 def revert(
-    paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins, asked: Callable[[str], str], other: str
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    logins: StoredLogins,
+    service_for: Callable[[str], str],
+    other: str,
 ) -> Flow[Sequence[str | None]]:
     """The text with passwords in its URLs again, and ``keyring`` if the other tool still needs it.
 
     Args:
-        asked: see `strip_passwords`.
+        service_for: see `strip_passwords`.
     """
     restored = ""
     text = drop_lines(texts[0] or "", lambda line: line.strip() == MARK.strip() or _PROVIDER.match(line))
@@ -88,7 +92,9 @@ def revert(
             scheme, user, host, rest = found.groups()
             # These files are often readable by others, so they get back only what they had.
             name = unquote(user)
-            services = [each for each in (asked(f"{scheme}{host}{rest}"), host) if logins.may_have_moved(name, each)]
+            services = [
+                each for each in (service_for(f"{scheme}{host}{rest}"), host) if logins.may_have_moved(name, each)
+            ]
             if not services:
                 logins.omit(name, "no password is known to have been in this URL", host)
             for service in services:
@@ -113,14 +119,16 @@ def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
     return [f"{tool} will not use the store while {variable}={environment[variable]} is set; unset it to change that"]
 
 
-def strip_passwords(path: str, text: str | None, asked: Callable[[str], str]) -> tuple[str, dict[tuple[str, str], str]]:
+def strip_passwords(
+    path: str, text: str | None, service_for: Callable[[str], str]
+) -> tuple[str, dict[tuple[str, str], str]]:
     """A text whose URLs have users and no passwords, and the passwords, by host and user.
 
     A user with several passwords for one host has one for each URL; pip and uv ask for the URL first.  What stands in a
     comment stays.
 
     Args:
-        asked: the form in which the tool asks for a URL.
+        service_for: the form in which the tool asks for a URL.
 
     Raises:
         ConflictError: `migrate` has put a reference in the place of a whole URL, which the tool cannot read.
@@ -129,14 +137,14 @@ def strip_passwords(path: str, text: str | None, asked: Callable[[str], str]) ->
     found: dict[tuple[str, str], dict[str, str]] = {}
     for line in (text or "").splitlines(keepends=True):
         comment = _COMMENT.search(line)
-        said = line[: comment.start()] if comment else line
-        if _REFERENCE.search(said):
+        content = line[: comment.start()] if comment else line
+        if _REFERENCE.search(content):
             error = setting_conflict_error(path, "it contains an fw:// reference instead of a URL")
             error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then try again"
             raise error
-        for scheme, user, password, host, rest in _LOGIN.findall(said):
-            found.setdefault((host, unquote(user)), {})[asked(f"{scheme}{host}{rest}")] = unquote(password)
-        left.append(_LOGIN.sub(r"\1\2@\4\5", said) + line[len(said) :])
+        for scheme, user, password, host, rest in _LOGIN.findall(content):
+            found.setdefault((host, unquote(user)), {})[service_for(f"{scheme}{host}{rest}")] = unquote(password)
+        left.append(_LOGIN.sub(r"\1\2@\4\5", content) + line[len(content) :])
     passwords = {}
     for (host, user), urls in found.items():
         if len({*urls.values()}) == 1:

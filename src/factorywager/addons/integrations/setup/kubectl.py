@@ -82,20 +82,20 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             )
         at, user = found[name]
         indent, _, block = user.groups()
-        plugin, asked = _find_plugin(block)
-        said = _parse_user_fields(block.replace(plugin, ""))
-        has_newer = asked == name and (
-            "token" in said or said.keys() >= {*_EMBEDDED_FIELDS[1:]}
+        plugin, plugin_entry = _find_plugin(block)
+        fields = _parse_user_fields(block.replace(plugin, ""))
+        has_newer = plugin_entry == name and (
+            "token" in fields or fields.keys() >= {*_EMBEDDED_FIELDS[1:]}
         )  # from `set-credentials`
-        if (_OWN_COMMAND in block and not has_newer) or not (places or said):
+        if (_OWN_COMMAND in block and not has_newer) or not (places or fields):
             written[at] = _use_v1beta1(written[at] or "", block)
             continue
-        if not said.keys() <= set(_EMBEDDED_FIELDS):
+        if not fields.keys() <= set(_EMBEDDED_FIELDS):
             if places:
                 raise setting_conflict_error(paths[at], f"user {name} uses an unsupported kind of credentials")
             continue
-        if said:
-            values[entry_name("kubectl", name)] = _build_credential(said, name, paths[at])
+        if fields:
+            values[entry_name("kubectl", name)] = _build_credential(fields, name, paths[at])
         else:
             entry = entry_name("kubectl", name)
         plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
@@ -129,33 +129,33 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     name = login.entry.removeprefix("kubectl:")
     users = (user for text in texts for user in _users(text or ""))
     block = next(user[3] for user in users if user[2].strip("\"'") == name)
-    said = _ARGUMENTS.search(block)
-    words = [json.loads(word) if word[0] == '"' else word for word in _WORD.findall(said[1] if said else "")]
+    match = _ARGUMENTS.search(block)
+    words = [json.loads(word) if word[0] == '"' else word for word in _WORD.findall(match[1] if match else "")]
     program = block.partition("command: ")[2].partition("\n")[0]
 
-    def shows(said: str) -> bool:
-        status = json.loads(said)["status"]
+    def check_output(output: str) -> bool:
+        status = json.loads(output)["status"]
         parts = ["".join(text.split()) for key, text in status.items() if key != "expirationTimestamp"]
-        whole = "".join(login.value.split())
-        return sum(map(len, parts)) == len(whole) > 0 and all(part in whole for part in parts)
+        compact = "".join(login.value.split())
+        return sum(map(len, parts)) == len(compact) > 0 and all(part in compact for part in parts)
 
     return (
-        LoginCall(("kubectl", *_CHECK, f"--user={name}"), lambda said: said.startswith("configmap/"), checks=True),
-        LoginCall((program, *words), shows, environment={"KUBERNETES_EXEC_INFO": json.dumps(_INFO)}),
+        LoginCall(("kubectl", *_CHECK, f"--user={name}"), lambda match: match.startswith("configmap/"), checks=True),
+        LoginCall((program, *words), check_output, environment={"KUBERNETES_EXEC_INFO": json.dumps(_INFO)}),
     )
 
 
 def _parse_user_fields(block: str) -> dict[str, str]:
     """A user's credentials, by their keys; a comment is no part of a value."""
-    said = {}
+    fields = {}
     for line in block.splitlines():
         key, _, value = line.strip().partition(":")
         if key and not key.startswith("#"):
             value = value.strip()
             quote = value[:1]
             quoted = quote in ("'", '"') and quote in value[1:]
-            said[key] = value[1 : value.index(quote, 1)] if quoted else _COMMENT.sub("", value)
-    return said
+            fields[key] = value[1 : value.index(quote, 1)] if quoted else _COMMENT.sub("", value)
+    return fields
 
 
 def _find_plugin(block: str) -> tuple[str, str]:
@@ -198,16 +198,16 @@ def _users(text: str) -> Iterator[re.Match[str]]:
     return _USER.finditer(text, *section.span()) if section else iter(())
 
 
-def _build_credential(said: Mapping[str, str], name: str, path: str) -> str:
+def _build_credential(fields: Mapping[str, str], name: str, path: str) -> str:
     """A token, or a certificate and its key in PEM, as `tools.helpers.kubectl` reads it.
 
     The key is the last, so that a reference in its place has an end.
     """
-    if "token" in said:
-        return said["token"]
+    if "token" in fields:
+        return fields["token"]
     try:
         texts = [
-            b64decode(said.get(field, ""), validate=True).decode(errors="replace") for field in _EMBEDDED_FIELDS[1:]
+            b64decode(fields.get(field, ""), validate=True).decode(errors="replace") for field in _EMBEDDED_FIELDS[1:]
         ]
     except ValueError:
         raise CorruptError(

@@ -39,7 +39,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
     values: dict[str, str] = {}
-    there = {}
+    seen = {}
 
     def moved(found: re.Match[str]) -> str:
         _, place, key, value, _ = found.groups()
@@ -53,14 +53,14 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                     paths[1], f"the credentials for {place} already come from an environment variable"
                 )
             return found[0]
-        there[place, key] = True
+        seen[place, key] = True
         return f"; `fw run` has //{place}/:{key}"
 
     if text is not None:
         text = LOGIN_LINE.sub(moved, text)
-    known = {*list_moved_registries(listed or ""), *(place for place, _ in there)}
+    known = {*list_moved_registries(listed or ""), *(place for place, _ in seen)}
     missing = [place for place in chosen or ([] if known else [DEFAULT_REGISTRY]) if place not in known]
-    for place, key in [*there, *((place, "_authToken") for place in missing)]:
+    for place, key in [*seen, *((place, "_authToken") for place in missing)]:
         listed = append_block(listed, f"//{place}/:{key}={_reference(place, key)}\n")
     advice = (
         "npm does not support credential helpers, so run it as `fw run npm …` whenever it needs a token. Yarn 1 "
@@ -83,14 +83,14 @@ def restore_tokens(
     listed, text = (each or "" for each in texts)
     ours = [each for each in LOGIN_LINE.finditer(listed) if each[4].startswith(SCHEME)]
     ours += [each for each in LOGIN_LINE.finditer(text) if LEGACY_REFERENCE.fullmatch(each[4])]
-    own = {each.group(2, 3) for each in LOGIN_LINE.finditer(text) if not LEGACY_REFERENCE.fullmatch(each[4])}
+    literal_keys = {each.group(2, 3) for each in LOGIN_LINE.finditer(text) if not LEGACY_REFERENCE.fullmatch(each[4])}
     for found in ours:
         place, key = found.group(2, 3)
         if not is_chosen(place, _entry(place, key)):
             continue
-        value = None if (place, key) in own else (yield from logins.read(_entry(place, key)))
+        value = None if (place, key) in literal_keys else (yield from logins.read(_entry(place, key)))
         line = "" if value is None else f"//{place}/:{key}={quote(value)}\n"
-        own.add((place, key))
+        literal_keys.add((place, key))
         listed = listed.replace(f"{found[0]}\n", "")
         spot = re.search(
             rf"^(?:; `\w+ run` has {re.escape(f'//{place}/:{key}')}|{re.escape(found[0])})$\n?", text, re.M
@@ -103,13 +103,13 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
     place, key = parse_entry_name("npm", login.entry) or ("", "")
     key = key or "_authToken"
     reference = list_missing_variables(texts[0] or "", texts[1] or "")[f"npm_config_//{place}/:{key}"]
-    shows = expect_output(login.value)
+    check_output = expect_output(login.value)
     name = f"npm_config_{key}"  # a shell would drop one with slashes, and our program may be started by a script
     if sys.platform == "win32":  # it has no printenv
         argv, shown = python_argv("-c", _PRINTENV, name), "factorywager run"
     else:
         argv, shown = ["printenv", name], ""
-    return (LoginCall(("factorywager", "run", "--", *argv), shows, environment={name: reference}, name=shown),)
+    return (LoginCall(("factorywager", "run", "--", *argv), check_output, environment={name: reference}, name=shown),)
 
 
 def normalize_registry(place: str) -> str:

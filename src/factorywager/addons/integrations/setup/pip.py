@@ -70,10 +70,13 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
         new, old = f"{roaming}/pip/pip.ini", f"{home}/pip/pip.ini"
     elif exists(of_macos):
         new = f"{of_macos}/pip.conf"
-    own = old if exists(old) and not exists(new) else new
+    user_file = old if exists(old) and not exists(new) else new
     path = split_path_list(environment.get("PATH", ""), environment)
     environments = [each for each in path if exists(f"{each}/../pyvenv.cfg")]
-    return (environment.get("PIP_CONFIG_FILE") or own, keyring.command_path(environment, home, exists, environments))
+    return (
+        environment.get("PIP_CONFIG_FILE") or user_file,
+        keyring.command_path(environment, home, exists, environments),
+    )
 
 
 def plan_change(
@@ -111,13 +114,13 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    shows, asked = expect_output(login.value), (login.entry, login.user)
+    check_output, arguments = expect_output(login.value), (login.entry, login.user)
     name = f"keyring get {login.entry} {login.user}"
-    own = (
-        LoginCall((each, "-c", _CHECK_SCRIPT, *asked), shows, unknown=_NO_PIP, name=name, hint=_HINT)
+    pip_calls = (
+        LoginCall((each, "-c", _CHECK_SCRIPT, *arguments), check_output, unknown=_NO_PIP, name=name, hint=_HINT)
         for each in _PYTHONS
     )
-    return (*own, LoginCall(("keyring", "get", *asked), shows))
+    return (*pip_calls, LoginCall(("keyring", "get", *arguments), check_output))
 
 
 def _normalize_url(url: str) -> str:

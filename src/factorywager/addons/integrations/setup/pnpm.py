@@ -31,14 +31,14 @@ _HELPER: Final = re.compile(r"^//(\S+?)/?:tokenHelper[ \t]*=[ \t]*(\S.*?)[ \t\r]
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:
     """pnpm's own file for logins, and npm's."""
     directory = environment.get("XDG_CONFIG_HOME") or f"{home}/.config"
-    own = f"{directory}/pnpm"
+    config_dir = f"{directory}/pnpm"
     preferences = f"{home}/Library/Preferences"  # macOS
     if not environment.get("XDG_CONFIG_HOME"):
         if local := environment.get("LOCALAPPDATA"):  # Windows
-            own = f"{local}/pnpm/config"
+            config_dir = f"{local}/pnpm/config"
         elif exists(preferences):
-            own = f"{preferences}/pnpm"
-    return (f"{own}/auth.ini", *npm.paths(environment, home, exists))
+            config_dir = f"{preferences}/pnpm"
+    return (f"{config_dir}/auth.ini", *npm.paths(environment, home, exists))
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
@@ -48,14 +48,14 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             "pnpm cannot run a token helper whose path contains a space",
             hint="install FactoryWager in a directory without spaces",
         )
-    own, listed, shared = (text or "" for text in texts)
+    pnpm_text, listed, shared = (text or "" for text in texts)
     chosen = [npm.normalize_registry(place) for place in places]
-    there = [
-        *(place for text in (own, shared) for place, _ in _TOKEN.findall(text)),
+    existing = [
+        *(place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)),
         *npm.list_moved_registries(listed),
     ]
-    helpers = dict(_HELPER.findall(own))
-    wanted = list(dict.fromkeys(chosen or there or helpers or [npm.DEFAULT_REGISTRY]))
+    helpers = dict(_HELPER.findall(pnpm_text))
+    wanted = list(dict.fromkeys(chosen or existing or helpers or [npm.DEFAULT_REGISTRY]))
     values: dict[str, str] = {}
 
     def moved(found: re.Match[str]) -> str:
@@ -64,12 +64,12 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         values[entry_name("npm", found[1])] = parse_npmrc_value(found[2])
         return ""
 
-    own = _TOKEN.sub(moved, own)
+    pnpm_text = _TOKEN.sub(moved, pnpm_text)
     for place in wanted:
         line = f"{program} helper pnpm {place}"
         if helpers.get(place, line) != line:
             raise setting_conflict_error(paths[0], f"{place} already uses the token helper {helpers[place]}")
-        own = append_block(own, f"//{place}/:tokenHelper={line}\n")
+        pnpm_text = append_block(pnpm_text, f"//{place}/:tokenHelper={line}\n")
     kept = [place for place, value in _TOKEN.findall(shared) if place in wanted and "${" not in value]
     of_npm = texts[1:]
     if kept:
@@ -77,26 +77,26 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         values |= change.values
         of_npm = change.texts
     entry = entry_name("npm", wanted[0])
-    return ToolChange((own, *of_npm), values, None if entry in values else entry)
+    return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
-    own, listed, shared = (text or "" for text in texts)
-    there = {place for text in (own, shared) for place, _ in _TOKEN.findall(text)}
-    back = set()
+    pnpm_text, listed, shared = (text or "" for text in texts)
+    existing = {place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)}
+    restored = set()
     for found in _HELPER.finditer(texts[0] or ""):
         place, name, line = found[1], entry_name("npm", found[1]), ""
         if not found[2].endswith(f" helper pnpm {place}"):
             continue
         is_listed = place in npm.list_moved_registries(listed)
         if is_listed and logins.may_have_moved(name) and not logins.was_elsewhere(name, paths[2]):
-            back.add(place)
+            restored.add(place)
         elif is_listed and not logins.was_moved(name):
             logins.omit(name, "`fw integrate npm` moved it, and `fw integrate npm --undo` restores it")
-        elif place not in there and (token := (yield from logins.read(name))) is not None:
+        elif place not in existing and (token := (yield from logins.read(name))) is not None:
             line = f"//{place}/:_authToken={quote_npmrc_value(token)}\n"
-        own = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), own)
-    return own, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in back))
+        pnpm_text = re.sub(rf"(?m)^{re.escape(found[0])}$\n?", line.replace("\\", "\\\\"), pnpm_text)
+    return pnpm_text, *(yield from npm.restore_tokens(texts[1:], logins, lambda place, _: place in restored))
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:

@@ -92,12 +92,12 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     key = login.entry.removeprefix("ssh-key:")
-    said = re.search(rf"SSH_ASKPASS=(\S+) ssh-add -q {re.escape(key)};", texts[0] or "")
-    said = said or re.search(rf'"(\S+) {ssh_agent.ADD_KEY} {re.escape(ssh_agent.encode_path(key))}"', texts[0] or "")
+    match = re.search(rf"SSH_ASKPASS=(\S+) ssh-add -q {re.escape(key)};", texts[0] or "")
+    match = match or re.search(rf'"(\S+) {ssh_agent.ADD_KEY} {re.escape(ssh_agent.encode_path(key))}"', texts[0] or "")
     question = f"Enter passphrase for {key}: "
     return (
         LoginCall(
-            (said[1] if said else PROGRAM, question),
+            (match[1] if match else PROGRAM, question),
             expect_output(login.value),
             environment={"SSH_ASKPASS_PROMPT": None},
         ),

@@ -45,10 +45,10 @@ def list_integration_states(
         path = find_setting(tool, paths, [*map(read_text, paths)])
         try:
             require_in_path(registry.integration(tool).PROGRAM, environment)
-            there = True
+            exists = True
         except PlatformError:
-            there = False
-        found.append(IntegrationState(tool, path or paths[0], path is not None, there))
+            exists = False
+        found.append(IntegrationState(tool, path or paths[0], path is not None, exists))
     return found
 
 
@@ -72,18 +72,20 @@ def find_integration_problems(
     except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
         change = None
     if change and (number := len(change.values) + len(change.passwords)):
-        held = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
-        still = "still contains" if len(held) == 1 else "still contain"
+        with_plaintext = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
+        verb = "still contains" if len(with_plaintext) == 1 else "still contain"
         hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
-        found.append((f"{', '.join(held)} {still} {format_count(number, 'plaintext secret')}", hint))
+        found.append((f"{', '.join(with_plaintext)} {verb} {format_count(number, 'plaintext secret')}", hint))
     for path, text in zip(paths, texts, strict=True):
         started = _LEGACY_LAUNCHER.search(text or "")
         if started and not os.path.exists(started[1]):
             found.append(
                 (f"{path} runs {started[1]}, which no longer exists", f"run `fw integrate {tool}` to update it")
             )
-        named = re.findall(rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or "")
-        for each in dict.fromkeys(named):
+        helper_paths = re.findall(
+            rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or ""
+        )
+        for each in dict.fromkeys(helper_paths):
             if not os.path.exists(each):
                 hint = f"run `fw integrate {tool} --undo`, then `fw integrate {tool}`"
                 found.append((f"{path} runs {each}, which no longer exists", hint))

@@ -48,18 +48,18 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
     See ``internal/command/cliconfig`` of both: ``config_unix.go``, ``config_windows.go``.
     """
-    named = environment.get("TF_CLI_CONFIG_FILE")
-    shared, own, directory, ending = f"{home}/.terraformrc", f"{home}/.tofurc", f"{home}/.terraform.d", ""
+    override = environment.get("TF_CLI_CONFIG_FILE")
+    shared, tofu_path, directory, ending = f"{home}/.terraformrc", f"{home}/.tofurc", f"{home}/.terraform.d", ""
     if roaming := environment.get("APPDATA"):
-        shared, own, directory, ending = (
+        shared, tofu_path, directory, ending = (
             *(f"{roaming}/{name}" for name in ("terraform.rc", "tofu.rc", "terraform.d")),
             ".exe",
         )
     return (
-        named or shared,
+        override or shared,
         f"{directory}/plugins/{PROGRAM}{ending}",
         f"{directory}/credentials.tfrc.json",
-        *([own] if not named and exists(own) else []),
+        *([tofu_path] if not override and exists(tofu_path) else []),
     )
 
 
@@ -86,7 +86,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             "terraform is set up for all hosts at once", hint="run `fw integrate terraform` without further arguments"
         )
     (helper, tokens), configurations = texts[1:3], [texts[0], *texts[3:]]
-    said = {host: token for text in reversed(configurations) for host, token in _TOKEN.findall(text or "")}
+    configured_tokens = {host: token for text in reversed(configurations) for host, token in _TOKEN.findall(text or "")}
     text, *others = (each and _TOKEN.sub("", each) for each in configurations)
     for path, each in zip([paths[0], *paths[3:]], [text, *others], strict=True):
         if _BLOCK not in (each or "") and _OTHER.search(each or ""):
@@ -102,7 +102,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if logins:
         tokens = format_json_like(document | {"credentials": {}}, tokens)
     # what `terraform login` has written counts more (`Merge` in cliconfig.go)
-    values = {entry_name("terraform", host): token for host, token in (said | logins).items()}
+    values = {entry_name("terraform", host): token for host, token in (configured_tokens | logins).items()}
     script = build_launcher(paths[1], helper, program)
     return ToolChange(
         (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others)), values
@@ -113,8 +113,8 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     tokens, (text, *others) = texts[2], (each and _OWN.sub("", each) for each in (texts[0], *texts[3:]))
     document = parse_json_object(tokens, paths[2])
     for name in (yield from logins.list_names("terraform")):
-        host, there = name.removeprefix("terraform:"), document.get("credentials") or {}
-        if host in there or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
+        host, existing = name.removeprefix("terraform:"), document.get("credentials") or {}
+        if host in existing or any(f'credentials "{host}"' in (each or "") for each in (text, *others)):
             continue
         if (token := (yield from logins.read(name))) is None:
             continue
@@ -122,13 +122,13 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
             block = f'credentials "{host}" {{\n  token = {json.dumps(token)}\n}}\n'
             text, others = append_block(text, block), [append_block(each, block) for each in others]
         else:
-            document["credentials"] = there | {host: {"token": token}}
+            document["credentials"] = existing | {host: {"token": token}}
             tokens = format_json_like(document, tokens)
     return text, None, tokens, *others
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    def shows(said: str) -> bool:
-        return bool(json.loads(said)["token"] == login.value)
+    def check_output(output: str) -> bool:
+        return bool(json.loads(output)["token"] == login.value)
 
-    return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), shows),)
+    return (LoginCall((paths[1], "get", login.entry.removeprefix("terraform:")), check_output),)

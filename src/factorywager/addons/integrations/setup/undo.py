@@ -22,7 +22,11 @@ _KIND: Final = "integration layout"
 
 
 def plan_undo(
-    tool: str, paths: Sequence[str], runs: Sequence[IntegrationRun], logins: StoredLogins, prints: Fingerprints | None
+    tool: str,
+    paths: Sequence[str],
+    runs: Sequence[IntegrationRun],
+    logins: StoredLogins,
+    fingerprints: Fingerprints | None,
 ) -> Flow[tuple[Texts, Texts]]:
     """Return the files as they are and as they will be.
 
@@ -37,13 +41,13 @@ def plan_undo(
     present = {path: read_text(path) for group in groups for path in group}
     existed = {item.path: not item.new for run in reversed(runs) for item in run.journal.items}
     undone = dict(present)
-    for group, own in groups.items():
-        is_known = own and all(run.layouts is not None for run in own)
+    for group, group_runs in groups.items():
+        is_known = group_runs and all(run.layouts is not None for run in group_runs)
         view = replace(
             logins,
-            moved={entry for run in own for entry in run.entries} if is_known else None,
-            changed={path for run in own for path in run.changed},
-            originals={path: text for run in reversed(own) for path, text in run.originals.items()},
+            moved={entry for run in group_runs for entry in run.entries} if is_known else None,
+            changed={path for run in group_runs for path in run.changed},
+            originals={path: text for run in reversed(group_runs) for path, text in run.originals.items()},
             is_partial=group != tuple(paths),
         )
         undone |= yield from _revert(tool, group, undone, view)
@@ -57,7 +61,7 @@ def plan_undo(
             undone[path] = None
     exact, inexact = dict(present), set()
     for run in reversed(runs):
-        rebuilt = yield from rebuild_files(tool, run, exact, logins, prints)
+        rebuilt = yield from rebuild_files(tool, run, exact, logins, fingerprints)
         exact |= rebuilt
         inexact |= {*run.changed} - rebuilt.keys()
     # The earlier file lacks a credential that was stored since.
@@ -73,7 +77,7 @@ def record_layouts(
     after: Texts,
     values: Mapping[Entry, str],
     environment: Mapping[str, str],
-    prints: Fingerprints,
+    fingerprints: Fingerprints,
 ) -> Flow[list[FileLayout]]:
     """Return what `rebuild_files` needs to return to the files before a change that stores these values."""
     changed = [path for path in paths if before[path] != after[path]]
@@ -82,7 +86,7 @@ def record_layouts(
     # All or none: a credential can go back to another file than it came from, whose layout would then drop it.
     is_complete = None not in layouts.values()
     return [
-        FileLayout(paths.index(path), prints.of(_KIND, *_encode(after[path], undone[path])), layout or ())
+        FileLayout(paths.index(path), fingerprints.of(_KIND, *_encode(after[path], undone[path])), layout or ())
         if is_complete
         else FileLayout(paths.index(path), None, ())
         for path, layout in layouts.items()
@@ -90,14 +94,14 @@ def record_layouts(
 
 
 def rebuild_files(
-    tool: str, run: IntegrationRun, texts: Texts, logins: StoredLogins, prints: Fingerprints | None
+    tool: str, run: IntegrationRun, texts: Texts, logins: StoredLogins, fingerprints: Fingerprints | None
 ) -> Flow[Texts]:
     """Return the files exactly as they were before a run, of those that have not changed since, nor their credentials.
 
     Args:
         logins: has the run's values, as far as they could be read.
     """
-    if run.layouts is None or prints is None or not texts.keys() >= {*run.paths}:
+    if run.layouts is None or fingerprints is None or not texts.keys() >= {*run.paths}:
         return {}
     values = {entry: logins.values[entry] for entry in run.entries if entry in logins.values}
     undone = yield from _revert_run(tool, run.paths, texts, values, run.changed, logins.environment)
@@ -105,7 +109,7 @@ def rebuild_files(
     for number, fingerprint, layout in run.layouts:
         _, path, is_new = run.journal.items[number]
         sources = (texts[path], undone[path])
-        if prints.matches(fingerprint, _KIND, *_encode(*sources)):
+        if fingerprints.matches(fingerprint, _KIND, *_encode(*sources)):
             rebuilt[path] = None if is_new else apply_layout(layout, sources)
     return rebuilt
 
@@ -126,8 +130,8 @@ def _group_runs(
             groups.setdefault(paths, []).append(run)
         else:
             groups.setdefault(run.paths, []).append(run)
-    own = groups.pop(paths, [])
-    return groups | {paths: own}
+    group_runs = groups.pop(paths, [])
+    return groups | {paths: group_runs}
 
 
 def _revert_run(

@@ -50,13 +50,13 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
     text, passwords = keyring.strip_passwords(paths[0], texts[0], str)
     try:
-        said = tomllib.loads(text).get(_KEY)
+        provider = tomllib.loads(text).get(_KEY)
     except tomllib.TOMLDecodeError:
         raise CorruptError(f"{paths[0]} is not valid TOML", hint="fix the file, then try again") from None
-    if said not in (None, "subprocess"):
-        raise setting_conflict_error(paths[0], f"{_KEY} is already set to {said}")
+    if provider not in (None, "subprocess"):
+        raise setting_conflict_error(paths[0], f"{_KEY} is already set to {provider}")
     if MARK not in text:
-        text = f"{MARK}{'' if said else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
+        text = f"{MARK}{'' if provider else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
 
 

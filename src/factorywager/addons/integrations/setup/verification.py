@@ -77,10 +77,10 @@ class LoginVerifier:
                 argv = [program, *call.argv[1:]]
                 variables = {**self._environment, **call.environment}
                 environment = {name: value for name, value in variables.items() if value is not None}
-                given = call.given.encode("utf-8", "surrogateescape") or None
+                stdin = call.given.encode("utf-8", "surrogateescape") or None
                 try:
                     done = yield RunProcess(
-                        Command(argv, environment, _NO_PROJECT), Deadline(self._timeout), given=given
+                        Command(argv, environment, _NO_PROJECT), Deadline(self._timeout), stdin_data=stdin
                     )
                 except DeadlineError:
                     why = f"{_describe_call(call)} timed out after {self._timeout:g} seconds"
@@ -154,11 +154,11 @@ def _shows_login(done: ProcessResult, call: LoginCall) -> bool:
 
 def _explain_failure(done: ProcessResult, login: ToolLogin, call: LoginCall) -> str:
     """The tool's own reason for a missing or wrong login."""
-    told = done.complaint.removeprefix("error: ")
-    if not told and (found := _MESSAGE.search(done.output.decode("utf-8", "replace"))):
-        told = found[1]
-    if not told or login.value in told:
+    message = done.complaint.removeprefix("error: ")
+    if not message and (found := _MESSAGE.search(done.output.decode("utf-8", "replace"))):
+        message = found[1]
+    if not message or login.value in message:
         if call.checks:
             return f"`{_describe_call(call)}` does not show the updated configuration"
         return f"it did not return the expected credentials (exit status {done.status})"
-    return told
+    return message

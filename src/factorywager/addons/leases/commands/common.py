@@ -19,11 +19,11 @@ if TYPE_CHECKING:
 @contextmanager
 def open_lease_ledger(session: Session) -> Iterator[LeaseLedger]:
     """The leases that were obtained while this store was in use."""
-    made = LeaseLedger(session.operations, os.environ)
+    lease_ledger = LeaseLedger(session.operations, os.environ)
     try:
-        yield made
+        yield lease_ledger
     finally:
-        made.close()
+        lease_ledger.close()
 
 
 def report_revocations(

@@ -191,8 +191,8 @@ class _TokenRevoker:
         found = list(map(str, session.run(revocation.find_holders(session.operations, self._ref, credential))))
         if (other := find_other_copies(session)) is not None:
             with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
-                there = session.run(revocation.find_holders(other.operations, self._ref, credential))
-                found += [f"{ref} in {other.place}" for ref in there]
+                holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
+                found += [f"{ref} in {other.place}" for ref in holders]
         return found
 
 

@@ -120,7 +120,7 @@ class Options(DryRunOptions, ReadingOptions):
         Raises:
             ArgumentValueError: there is one, or no entry is named.
         """
-        heeds = {
+        allowed_options = {
             "resume": ("name", "no_wait", "force", "dry_run"),
             "undo": ("name", "force", "dry_run"),
             "status": ("name",),
@@ -142,7 +142,7 @@ class Options(DryRunOptions, ReadingOptions):
             raise ArgumentValueError("--yes requires --leaked --all")
         for verb in _VERBS:
             if getattr(self, verb):
-                self.reject_other_options(_format_flag(verb), besides=heeds[verb])
+                self.reject_other_options(_format_flag(verb), besides=allowed_options[verb])
                 return
         if self.name is None:
             raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_format_flag, _VERBS))}")
@@ -239,24 +239,24 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
     Raises:
         ArgumentValueError: neither names a driver, and none fits the value.
     """
-    ref, given = resolve_for_changing(session, name), _group_options(options.given)
+    ref, driver_options = resolve_for_changing(session, name), _group_options(options.given)
     also = tuple(resolve_for_changing(session, each).name for each in options.also)
-    if driver is None and (said := _find_declared_task(session, name, ref)) is not None:
-        return said._replace(
-            options={**said.options, **given},
-            also=(*said.also, *also),
-            overlap=said.overlap if options.overlap is None else options.overlap,
+    if driver is None and (declared := _find_declared_task(session, name, ref)) is not None:
+        return declared._replace(
+            options={**declared.options, **driver_options},
+            also=(*declared.also, *also),
+            overlap=declared.overlap if options.overlap is None else options.overlap,
             leaked=options.leaked,
         )
     if driver is None:
-        driver, usual = _detect_driver(session, ref)
-        given = {**usual, **given}
+        driver, defaults = _detect_driver(session, ref)
+        driver_options = {**defaults, **driver_options}
     if driver is None and options.leaked:  # as `scan` and `status` propose it for any entry
         driver = "by-hand"
     if driver is None:
         raise _explain_missing_driver(session, ref)
     here = os.getcwd()
-    return RotationTask(ref, driver, given, here, also, options.overlap, options.leaked)
+    return RotationTask(ref, driver, driver_options, here, also, options.overlap, options.leaked)
 
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
@@ -299,18 +299,20 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
     return task and task._replace(ref=ref)
 
 
-def _group_options(given: Sequence[tuple[str, str]]) -> dict[str, Any]:
+def _group_options(pairs: Sequence[tuple[str, str]]) -> dict[str, Any]:
     """The options by name: a text, or a list of texts."""
     found: dict[str, list[str]] = {}
-    for key, value in given:
+    for key, value in pairs:
         found.setdefault(key, []).append(value)
     return {key: values[0] if len(values) == 1 else values for key, values in found.items()}
 
 
 def _manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    own = [select_service(session, each) for each in session.services] if options.undo else session.services
-    services = {*own, session.shared_service}
+    selected_services = (
+        [select_service(session, each) for each in session.services] if options.undo else session.services
+    )
+    services = {*selected_services, session.shared_service}
     names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
     found = [
         journal

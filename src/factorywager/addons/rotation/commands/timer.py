@@ -34,7 +34,7 @@ def install_rotation_timer(session: Session, options: Options, kind: str) -> Res
         session.settings.given(),
     )
 
-    def document(made: str) -> RotationsShown:
-        return {"store": session.store, "rotations": [], "planned": [], "timer": made, "dry_run": session.dry_run}
+    def document(timer_path: str) -> RotationsShown:
+        return {"store": session.store, "rotations": [], "planned": [], "timer": timer_path, "dry_run": session.dry_run}
 
     return install(session, timer, kind, options, document)

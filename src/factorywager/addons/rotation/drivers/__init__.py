@@ -98,8 +98,8 @@ def make(name: str, means: Means) -> Flow[Driver]:
                 f"unknown option for the `{name}` driver{_suggest_name(option, module.OPTIONS)}",
                 hint=f"use one of: {known}" if known else "remove the option; this driver has none",
             )
-    made: Driver = yield from module.make(means)
-    return made
+    driver: Driver = yield from module.make(means)
+    return driver
 
 
 def _suggest_name(word: str, known: Iterable[str]) -> str:

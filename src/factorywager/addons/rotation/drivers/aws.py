@@ -87,21 +87,24 @@ class AccessKeyDriver(Generated):
         environment = means.environment
         self._configured = read_aws_config(environment, ("region", "endpoint", "ca_bundle"))
         self._region = find_region(environment) or str(self._configured.profile.get("region") or "")
-        authorities = environment.get("AWS_CA_BUNDLE") or self._configured.profile.get("ca_bundle")
-        self._forms = FormClient(HttpClient(authorities=authorities))
+        ca_bundle = environment.get("AWS_CA_BUNDLE") or self._configured.profile.get("ca_bundle")
+        self._forms = FormClient(HttpClient(authorities=ca_bundle))
         self._clock_skew = 0.0  # seconds by which this machine's clock is ahead of AWS's
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         """Create a second key, after deleting one whose creation response was lost."""
-        own, text = parse_stored_key(old), Secret(old.bytes).reveal()
-        if own.secret not in text:
+        stored_key, text = parse_stored_key(old), Secret(old.bytes).reveal()
+        if stored_key.secret not in text:
             raise CorruptError(
                 "cannot replace the access key because it contains escape sequences in the stored value", hint=HINT
             )
-        user = yield from self._find_user(own)
-        yield from self._remove_lost(own, user, int(identity.partition("-")[0]) // 10**9)
-        answer = yield from self._call_iam("CreateAccessKey", user, own)
-        new = {own.key: find_xml_text(answer, "AccessKeyId"), own.secret: find_xml_text(answer, "SecretAccessKey")}
+        user = yield from self._find_user(stored_key)
+        yield from self._remove_lost(stored_key, user, int(identity.partition("-")[0]) // 10**9)
+        answer = yield from self._call_iam("CreateAccessKey", user, stored_key)
+        new = {
+            stored_key.key: find_xml_text(answer, "AccessKeyId"),
+            stored_key.secret: find_xml_text(answer, "SecretAccessKey"),
+        }
         for before, after in new.items():
             text = text.replace(before, after)
         return Secret(text)
@@ -115,38 +118,38 @@ class AccessKeyDriver(Generated):
         raise _unknown_outcome_error(status)
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        own = parse_stored_key(valid)
-        user = yield from self._find_user(own)
+        stored_key = parse_stored_key(valid)
+        user = yield from self._find_user(stored_key)
         yield from self._call_iam(
-            "DeleteAccessKey", {**user, "AccessKeyId": parse_stored_key(value).key}, own, absent="NoSuchEntity"
+            "DeleteAccessKey", {**user, "AccessKeyId": parse_stored_key(value).key}, stored_key, absent="NoSuchEntity"
         )
 
     # --- within -------------------------------------------------------------------------------------
 
-    def _remove_lost(self, own: StoredKey, user: Mapping[str, str], begun: int) -> Flow[None]:
+    def _remove_lost(self, stored_key: StoredKey, user: Mapping[str, str], started_at: int) -> Flow[None]:
         """Delete a key whose creation response was lost: it was created when the rotation began, and never used."""
-        listed = yield from self._call_iam("ListAccessKeys", user, own)
-        begun -= math.ceil(self._clock_skew) + 1  # both times are whole seconds
+        listed = yield from self._call_iam("ListAccessKeys", user, stored_key)
+        started_at -= math.ceil(self._clock_skew) + 1  # both times are whole seconds
         for each in re.findall(r"<member>(.*?)</member>", listed, re.S):
-            key, made = (
+            key, created = (
                 find_xml_text(each, "AccessKeyId"),
                 datetime.fromisoformat(find_xml_text(each, "CreateDate")).timestamp(),
             )
-            if key == own.key or not begun <= made <= begun + _MINT_WINDOW:
+            if key == stored_key.key or not started_at <= created <= started_at + _MINT_WINDOW:
                 continue
             if not find_xml_text(
-                (yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": key}, own)), "LastUsedDate"
+                (yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": key}, stored_key)), "LastUsedDate"
             ):
-                yield from self._call_iam("DeleteAccessKey", {**user, "AccessKeyId": key}, own)
+                yield from self._call_iam("DeleteAccessKey", {**user, "AccessKeyId": key}, stored_key)
 
-    def _find_user(self, own: StoredKey) -> Flow[Mapping[str, str]]:
+    def _find_user(self, stored_key: StoredKey) -> Flow[Mapping[str, str]]:
         """The user with this key, for requests of the admin."""
         if self._admin is None:
             return {}
-        found = yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": own.key}, own)
+        found = yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": stored_key.key}, stored_key)
         return {"UserName": find_xml_text(found, "UserName")}
 
-    def _call_iam(self, action: str, said: Mapping[str, str], own: StoredKey, absent: str = "") -> Flow[str]:
+    def _call_iam(self, action: str, params: Mapping[str, str], stored_key: StoredKey, absent: str = "") -> Flow[str]:
         """Call IAM as the admin, or else as the user itself.
 
         Args:
@@ -156,9 +159,9 @@ class AccessKeyDriver(Generated):
             ConflictError, AccessDeniedError: it refuses, and has done nothing.
             PlatformError: it is not known whether it was done.
         """
-        admin = self._admin or own
+        admin = self._admin or stored_key
         status, text = yield from self._request(
-            "iam", {"Action": action, **said}, admin._replace(region=own.region or admin.region)
+            "iam", {"Action": action, **params}, admin._replace(region=stored_key.region or admin.region)
         )
         code = find_xml_text(text, "Code") if status != 200 else ""
         if status == 200 or (absent and code == absent):
@@ -175,16 +178,16 @@ class AccessKeyDriver(Generated):
             )
         raise _unknown_outcome_error(status)
 
-    def _request(self, service: str, said: Mapping[str, str], own: StoredKey) -> Flow[tuple[int, str]]:
+    def _request(self, service: str, params: Mapping[str, str], stored_key: StoredKey) -> Flow[tuple[int, str]]:
         """Status and text of an answer, which is final.
 
         Raises:
             DeadlineError: AWS did not serve in time, and has done nothing.
         """
-        url, region = self._find_endpoint(service, own.region or self._region)
-        access = AwsAccess(AwsCredentials(own.key, own.secret, None), region, service, url)
+        url, region = self._find_endpoint(service, stored_key.region or self._region)
+        access = AwsAccess(AwsCredentials(stored_key.key, stored_key.secret, None), region, service, url)
         deadline = Deadline(self._means.operations.timeout)
-        answer = yield from self._forms.ask(access, said, deadline, repeats=False)
+        answer = yield from self._forms.ask(access, params, deadline, repeats=False)
         self._clock_skew = time.time() - answer.body["now"]
         return answer.status, answer.body["text"]
 
@@ -212,21 +215,21 @@ class ManagedSecretDriver(IssuerDriver):
 
     def valid(self, text: str) -> Flow[str]:
         value = extract_value((yield from self._call("GetSecretValue", VersionStage="AWSCURRENT"))).decode()
-        members, own = _parse_json_object(value), _parse_json_object(text)
-        if members is not None and own is not None and members.keys() == own.keys():
-            return text if members == own else value
+        members, own_members = _parse_json_object(value), _parse_json_object(text)
+        if members is not None and own_members is not None and members.keys() == own_members.keys():
+            return text if members == own_members else value
         found = [access.login for access in find_logins(value) if access.is_certain]
         login = found[0] if found else Login(None, extract_secret(Secret(value)).reveal())
         return replace_credentials(text, login, self._means.options.get("member"))
 
     def replace(self, identity: str) -> Flow[None]:
-        said = yield from self._call("DescribeSecret")
-        if not said.get("RotationEnabled"):
+        description = yield from self._call("DescribeSecret")
+        if not description.get("RotationEnabled"):
             raise ConflictError(
                 "rotation is not enabled for this secret in AWS Secrets Manager",
                 hint="set up a rotation function with `aws secretsmanager rotate-secret`",
             )
-        if not _is_pending(said):  # by the same number AWS knows a request that is sent again
+        if not _is_pending(description):  # by the same number AWS knows a request that is sent again
             yield from self._call("RotateSecret", ClientRequestToken=str(uuid5(NAMESPACE_OID, identity)))
 
     def verify(self, value: Secret) -> Flow[bool]:
@@ -255,6 +258,8 @@ def _parse_json_object(text: str) -> dict[str, Any] | None:
     return found if isinstance(found, dict) else None
 
 
-def _is_pending(said: Mapping[str, Any]) -> bool:
+def _is_pending(description: Mapping[str, Any]) -> bool:
     """Whether a rotation has begun and not ended (the API reference's RotateSecret)."""
-    return any("AWSPENDING" in stages and "AWSCURRENT" not in stages for stages in said["VersionIdsToStages"].values())
+    return any(
+        "AWSPENDING" in stages and "AWSCURRENT" not in stages for stages in description["VersionIdsToStages"].values()
+    )

@@ -48,8 +48,8 @@ def make(means: Means) -> Flow[CommandDriver]:
         PlatformError: it cannot be started, or fails.
         CorruptError: it does not print its verbs.
     """
-    given = means.options.get("command")
-    argv = [given] if isinstance(given, str) else list(given or ())
+    configured = means.options.get("command")
+    argv = [configured] if isinstance(configured, str) else list(configured or ())
     if not argv:
         raise ArgumentValueError(
             "the `command` driver needs a command to run", hint="specify the command (options=command=PROGRAM)"
@@ -75,9 +75,9 @@ class CommandDriver(Generated):
         if status:
             raise self._unknown_state_error("describe", status)
         try:
-            said = json.loads(printed)
-            facts = {name: kind(said[name]) for name, kind in _FACTS.items() if name in said}
-            self._verbs = frozenset(said["verbs"])
+            description = json.loads(printed)
+            facts = {name: kind(description[name]) for name, kind in _FACTS.items() if name in description}
+            self._verbs = frozenset(description["verbs"])
         except (ValueError, TypeError, KeyError):
             raise CorruptError(
                 f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PROTOCOL_HINT
@@ -113,12 +113,12 @@ class CommandDriver(Generated):
         return "drain" not in self._verbs or (yield from self._run_predicate("drain", {"old": old}))
 
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
-        given = {"value": value, "valid": valid, "sessions": sessions}
-        if "revoke" in self._verbs and not (yield from self._run_predicate("revoke", given)):
+        inputs = {"value": value, "valid": valid, "sessions": sessions}
+        if "revoke" in self._verbs and not (yield from self._run_predicate("revoke", inputs)):
             raise self._unknown_state_error("revoke", 1)
 
-    def _run_predicate(self, verb: str, given: Mapping[str, Any]) -> Flow[bool]:
-        status, _ = yield from self._run(verb, given)
+    def _run_predicate(self, verb: str, inputs: Mapping[str, Any]) -> Flow[bool]:
+        status, _ = yield from self._run(verb, inputs)
         if status not in (0, 1):
             raise self._unknown_state_error(verb, status)
         return status == 0

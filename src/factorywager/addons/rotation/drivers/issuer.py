@@ -31,9 +31,9 @@ class IssuerDriver(Generated):
         text = old.reveal()
         if (yield from self.valid(text)) == text:
             yield from self.replace(identity)
-            patience = Deadline(_TIMEOUT)
+            deadline = Deadline(_TIMEOUT)
             while (yield from self.valid(text)) == text:
-                if patience.passed:
+                if deadline.passed:
                     raise DeadlineError("timed out waiting for the server to rotate the value")
                 yield Pause(_POLL_INTERVAL)
         return Secret((yield from self.valid(text)))

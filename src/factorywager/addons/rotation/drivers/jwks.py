@@ -85,12 +85,14 @@ class JwksDriver:
     def _change(self, value: Secret, other: Secret | None, is_wanted: bool) -> None:
         """Add a public key to the set, or remove it. All other keys are kept."""
         document = _parse_jwks(self._read())
-        there = {key.get("kid"): key for key in document["keys"]}
+        published = {key.get("kid"): key for key in document["keys"]}
         pair = [value] if other is None else [value, other]
-        like: Mapping[str, object] = next((there[each] for each in map(_key_id, pair) if each in there), {})
-        named = {key["kid"]: there.get(key["kid"], key) for key in (_to_public_jwk(each, like) for each in pair)}
-        ours = list(named.values())[0 if is_wanted else 1 :]
-        document["keys"] = [*ours, *(key for key in document["keys"] if key.get("kid") not in named)]
+        template: Mapping[str, object] = next((published[each] for each in map(_key_id, pair) if each in published), {})
+        by_id = {
+            key["kid"]: published.get(key["kid"], key) for key in (_to_public_jwk(each, template) for each in pair)
+        }
+        ours = list(by_id.values())[0 if is_wanted else 1 :]
+        document["keys"] = [*ours, *(key for key in document["keys"] if key.get("kid") not in by_id)]
         write_atomically(self._path, json.dumps(document, indent=2).encode() + b"\n", 0o644)
 
     def _read(self) -> bytes:
@@ -124,9 +126,9 @@ def _generate_key(old: Secret) -> Secret:
         return Secret(new_signing_key(bytes(view)))
 
 
-def _to_public_jwk(value: Secret, like: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
+def _to_public_jwk(value: Secret, template: Mapping[str, object] = MappingProxyType({})) -> dict[str, str]:
     with value.bytes as view:
-        return public_jwk(bytes(view), like)
+        return public_jwk(bytes(view), template)
 
 
 def _key_id(value: Secret) -> str:

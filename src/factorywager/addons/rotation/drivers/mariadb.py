@@ -76,9 +76,9 @@ class MariaDbAccount:
         self._session = session
         self._user = user
         self._host = host
-        ways = self._read_auth_methods()
-        plugin = ways[0][0] if ways else NATIVE
-        if plugin not in PLUGINS or any(way != plugin for way, _ in ways):
+        methods = self._read_auth_methods()
+        plugin = methods[0][0] if methods else NATIVE
+        if plugin not in PLUGINS or any(method != plugin for method, _ in methods):
             raise ConflictError(
                 f"{self.label} can also log in without a password or with a different authentication plugin; change "
                 f"that before rotating"
@@ -87,7 +87,7 @@ class MariaDbAccount:
         self._plugin = PLUGINS[plugin]
         self.needs_cleartext = self._plugin.needs_cleartext
         self.holds_two = plugin != "parsec"
-        self.kept = [kept for _, kept in ways if kept]
+        self.kept = [kept for _, kept in methods if kept]
 
     def find(self, password: str) -> str | None:
         """Return the server's stored form of a password; ``None`` if the account does not accept it."""
@@ -109,16 +109,16 @@ class MariaDbAccount:
         """
         # Some clients answer only the first question: programs that run have the old password.
         both = [old, new] if old is not None and self.holds_two else [new]
-        ways = " or ".join(f"{self._name} using {quote_string(kept)}" for kept in both)
-        self._session.query(f"alter user {self.label} identified via {ways}")
+        clauses = " or ".join(f"{self._name} using {quote_string(kept)}" for kept in both)
+        self._session.query(f"alter user {self.label} identified via {clauses}")
 
     def end_sessions(self) -> None:
         self._session.query(f"kill user {quote_string(self._user)}")
 
     def _read_auth_methods(self) -> list[tuple[str, str]]:
         """Return each of the account's authentication plugins, with its stored password."""
-        ((said,),) = self._session.query(f"show create user {self.label}")
-        return _AUTH_METHOD.findall(str(said)) or [(NATIVE, kept) for kept in _NATIVE.findall(str(said))]
+        ((statement,),) = self._session.query(f"show create user {self.label}")
+        return _AUTH_METHOD.findall(str(statement)) or [(NATIVE, kept) for kept in _NATIVE.findall(str(statement))]
 
 
 class MySqlAccount(MariaDbAccount):

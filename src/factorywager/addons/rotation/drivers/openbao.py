@@ -105,13 +105,13 @@ class _OpenBaoClient:
         data = None if body is None else json.dumps(body).encode()
         return self._session.ask(method, path, self._means.operations.terms(), data, token=token)
 
-    def order(self, path: str, body: Mapping[str, Any], own: Secret | None = None) -> Flow[OpenBaoResponse]:
+    def order(self, path: str, body: Mapping[str, Any], own_token: Secret | None = None) -> Flow[OpenBaoResponse]:
         """Send a request that changes something.
 
         Raises:
             StoreError: it was refused.
         """
-        answer = yield from self.ask("POST", path, body, None if self._admin else own)
+        answer = yield from self.ask("POST", path, body, None if self._admin else own_token)
         if not answer.ok:
             raise translate(answer)
         return answer
@@ -129,34 +129,34 @@ class TokenDriver(Generated):
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         """A token like the old one; if the answer with it is lost, it expires."""
         answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=old)
-        said = answer.data
+        token_info = answer.data
         if not answer.ok:
             raise ConflictError("the server rejects the stored token, so its policies cannot be copied to a new one")
-        if not str(said.get("path")).startswith("auth/token/create") or said.get("type") != "service":
+        if not str(token_info.get("path")).startswith("auth/token/create") or token_info.get("type") != "service":
             raise ConflictError(
                 "this token was issued by logging in; rotate the credentials that you log in with instead"
             )
-        role = said.get("role")
-        if said.get("identity_policies"):
+        role = token_info.get("role")
+        if token_info.get("identity_policies"):
             raise ConflictError("this token gets extra policies from an identity, which a new token would not have")
-        if role and not (said.get("orphan") or self._server.has_admin):
+        if role and not (token_info.get("orphan") or self._server.has_admin):
             raise ConflictError(
                 f"role {role} creates child tokens, so the new token would be revoked together with the old one",
                 hint="specify a secret with another token that is allowed to create tokens (options=admin=NAME)",
             )
-        uses = said.get("num_uses") or 0
+        uses = token_info.get("num_uses") or 0
         if 0 < uses < _MIN_USES:
             raise ConflictError(f"the token has only {uses} uses left, which is not enough for a rotation")
-        policies = said.get("policies") or []
+        policies = token_info.get("policies") or []
         wanted = {
             "policies": policies,
             "no_default_policy": "default" not in policies,
-            "ttl": f"{said.get('creation_ttl', 0)}s",
-            "explicit_max_ttl": f"{said.get('explicit_max_ttl', 0)}s",
-            "period": f"{said.get('period', 0)}s",
-            "renewable": bool(said.get("renewable")),
-            "meta": said.get("meta") or {},
-            "display_name": str(said.get("display_name", "")).removeprefix("token-").removeprefix("token"),
+            "ttl": f"{token_info.get('creation_ttl', 0)}s",
+            "explicit_max_ttl": f"{token_info.get('explicit_max_ttl', 0)}s",
+            "period": f"{token_info.get('period', 0)}s",
+            "renewable": bool(token_info.get("renewable")),
+            "meta": token_info.get("meta") or {},
+            "display_name": str(token_info.get("display_name", "")).removeprefix("token-").removeprefix("token"),
         }
         if uses:
             wanted["num_uses"] = uses
@@ -208,10 +208,14 @@ class SecretIdDriver(Generated):
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         """Register the new secret ID, with the limits and metadata of the old one."""
         if not (yield from self._look_up(new)):
-            said = {} if old is None else (yield from self._look_up(old))
-            limits = {name: said[name] for name in ("cidr_list", "token_bound_cidrs") if said.get(name)}
-            limits |= {name: said[f"secret_id_{name}"] for name in ("ttl", "num_uses") if said.get(f"secret_id_{name}")}
-            metadata = {"metadata": json.dumps(said["metadata"])} if said.get("metadata") else {}
+            token_info = {} if old is None else (yield from self._look_up(old))
+            limits = {name: token_info[name] for name in ("cidr_list", "token_bound_cidrs") if token_info.get(name)}
+            limits |= {
+                name: token_info[f"secret_id_{name}"]
+                for name in ("ttl", "num_uses")
+                if token_info.get(f"secret_id_{name}")
+            }
+            metadata = {"metadata": json.dumps(token_info["metadata"])} if token_info.get("metadata") else {}
             yield from self._server.order(
                 f"{self._path}/custom-secret-id", {**_secret_id_body(new), **limits, **metadata}
             )

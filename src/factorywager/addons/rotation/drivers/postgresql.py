@@ -63,13 +63,13 @@ class PostgresDriver(ServerDriver):
         return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
     def connect(self, url: SplitResult, login: Login) -> PostgreSQLSession:
-        named = unquote(url.path.removeprefix("/"))
+        database = unquote(url.path.removeprefix("/"))
         place = url.hostname or "", url.port or self.port
         policy = self.tls_policy(url)
         try:
-            return PostgreSQLSession(*place, login, named or login.user or "", policy, self.deadline)
+            return PostgreSQLSession(*place, login, database or login.user or "", policy, self.deadline)
         except PlatformError as error:
-            if named or error.native != _NO_DATABASE:
+            if database or error.native != _NO_DATABASE:
                 raise
         return PostgreSQLSession(*place, login, _FALLBACK_DATABASE, policy, self.deadline)
 
@@ -160,8 +160,8 @@ class PostgresDriver(ServerDriver):
             error.hint = f"run `grant pg_signal_backend to {admin}`, then resume the rotation"
             if self.users:
                 raise
-            with self.open_session(new, leads=True) as own:  # every role may end its own
-                _change(own, end)
+            with self.open_session(new, leads=True) as own_session:  # every role may end its own
+                _change(own_session, end)
 
     def _warn_of_pooler(self, new: str) -> None:
         """A pooler may go on serving a client whose session at the server has ended; it has numbers of its own."""

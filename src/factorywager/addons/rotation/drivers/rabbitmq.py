@@ -75,11 +75,11 @@ class RabbitMqDriver(ServerDriver):
             raise ConflictError(
                 f"the password of {self.login(old).user} was changed by someone else during the rotation"
             )
-        said = self._request("GET", _user_path(user), new, old)
+        user_info = self._request("GET", _user_path(user), new, old)
         known = [self.login(value).password for value in (new, old) if value is not None]
-        if not self.users and old is not None and not any(_matches_hash(said, each) for each in known):
+        if not self.users and old is not None and not any(_matches_hash(user_info, each) for each in known):
             raise ConflictError(f"the password of {user} was changed by someone else during the rotation")
-        self._set(user, _hash_password(password, said), said, new, old)
+        self._set(user, _hash_password(password, user_info), user_info, new, old)
 
     def examine(self, old: str) -> None:
         user = self.login(old).user
@@ -96,10 +96,10 @@ class RabbitMqDriver(ServerDriver):
         if nodes and all(node.get("type") == "ram" for node in nodes):
             raise ConflictError("the server has only RAM nodes, so it would lose the new password on restart")
 
-    def _set(self, user: str | None, kept: str, said: Any, *values: str | None) -> None:
+    def _set(self, user: str | None, kept: str, user_info: Any, *values: str | None) -> None:
         """Give a user this password, and leave its other settings, which the server has reported, as they are."""
-        tags = said["tags"] if isinstance(said["tags"], str) else ",".join(said["tags"])
-        body = {"password_hash": kept, "hashing_algorithm": said["hashing_algorithm"], "tags": tags}
+        tags = user_info["tags"] if isinstance(user_info["tags"], str) else ",".join(user_info["tags"])
+        body = {"password_hash": kept, "hashing_algorithm": user_info["hashing_algorithm"], "tags": tags}
         self._request("PUT", _user_path(user), *values, body=body)
 
     def _revoke(self, old: str, valid: str, sessions: bool) -> None:
@@ -124,9 +124,9 @@ class RabbitMqDriver(ServerDriver):
         Raises:
             PlatformError: it refuses; ``native`` is its status.
         """
-        given = [each for each in values if each is not None]
+        candidates = [each for each in values if each is not None]
         # without an admin, the user's own login: the one that works, if it is being changed
-        value = self._admin or next((each for each in given[:-1] if self.accepts(each)), given[-1])
+        value = self._admin or next((each for each in candidates[:-1] if self.accepts(each)), candidates[-1])
         login, base = self.login(value), self._management_url(self.server_urls(value)[0])
         headers = {"Authorization": _basic_auth(login), "Content-Type": "application/json"}
         data = None if body is None else json.dumps(body).encode()
@@ -147,8 +147,8 @@ class RabbitMqDriver(ServerDriver):
             ArgumentValueError: logins would cross a network in the clear.
         """
         host = f"[{url.hostname}]" if ":" in (url.hostname or "") else url.hostname
-        usual = f"http://{host}:15672" if url.hostname in _LOCAL_HOSTS else f"https://{host}:15671"
-        base = str(self._management or usual).rstrip("/")
+        default_url = f"http://{host}:15672" if url.hostname in _LOCAL_HOSTS else f"https://{host}:15671"
+        base = str(self._management or default_url).rstrip("/")
         if not base.startswith("https://") and urlsplit(base).hostname not in _LOCAL_HOSTS:
             raise ArgumentValueError(
                 "the management API does not use TLS, so passwords would be sent unencrypted",
@@ -161,16 +161,16 @@ def _user_path(user: str | None) -> str:
     return f"users/{quote(user or '', safe='')}"
 
 
-def _hash_password(password: str, said: Mapping[str, Any], salt: bytes | None = None) -> str:
+def _hash_password(password: str, user_info: Mapping[str, Any], salt: bytes | None = None) -> str:
     """A password as the server keeps it, by the algorithm that it has for this user."""
     salt = os.urandom(_SALT) if salt is None else salt
-    algorithm = str(said["hashing_algorithm"]).removeprefix(_ALGORITHM)
+    algorithm = str(user_info["hashing_algorithm"]).removeprefix(_ALGORITHM)
     return b64encode(salt + hashlib.new(algorithm, salt + password.encode()).digest()).decode()
 
 
-def _matches_hash(said: Mapping[str, Any], password: str) -> bool:
-    kept = said["password_hash"]
-    return bool(kept) and kept == _hash_password(password, said, b64decode(kept)[:_SALT])
+def _matches_hash(user_info: Mapping[str, Any], password: str) -> bool:
+    kept = user_info["password_hash"]
+    return bool(kept) and kept == _hash_password(password, user_info, b64decode(kept)[:_SALT])
 
 
 def _basic_auth(login: Login) -> str:

@@ -93,10 +93,10 @@ class RedisDriver(ServerDriver):
         Raises:
             ConflictError: there is none, it needs no password, or the server cannot save it, or has replicas.
         """
-        said = session.command("ACL", "GETUSER", user)
-        if not isinstance(said, list):  # a change would make one
+        reply = session.command("ACL", "GETUSER", user)
+        if not isinstance(reply, list):  # a change would make one
             raise ConflictError(f"Redis user {user} not found")
-        flags = said[1] if len(said) > 1 and isinstance(said[1], list) else []
+        flags = reply[1] if len(reply) > 1 and isinstance(reply[1], list) else []
         if b"nopass" in flags:
             raise ConflictError(
                 f"{user} has no password (nopass), and setting one would lock out its existing clients",
@@ -148,10 +148,10 @@ def _has_no_file(error: PlatformError) -> bool:
 def _has_acl_file(session: RedisSession) -> bool:
     """Whether it has a file of users; a server that does not tell is asked to write it before the change."""
     try:
-        said = session.command("CONFIG", "GET", "aclfile")
+        reply = session.command("CONFIG", "GET", "aclfile")
     except PlatformError:
         return True
-    return isinstance(said, list) and len(said) > 1 and bool(said[1])
+    return isinstance(reply, list) and len(reply) > 1 and bool(reply[1])
 
 
 def _try_command(session: RedisSession, *words: str) -> str:

@@ -144,11 +144,11 @@ class ServerDriver(Generated):
         """
         text = old.reveal()
         yield from self._run_rejectable(partial(self.examine, text))
-        unsure = find_logins(text) if self.access(text) is None else ()
-        if unsure and not (yield from self.verify(old)):
+        ambiguous = find_logins(text) if self.access(text) is None else ()
+        if ambiguous and not (yield from self.verify(old)):
             raise ArgumentValueError(
                 f"the server rejects the stored value as a password; it may be USER:PASSWORD for the user "
-                f"{unsure[0].login.user}",
+                f"{ambiguous[0].login.user}",
                 hint=f"if so, specify the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
                 f"password, replace it first with `fw set NAME --generate`",
             )
@@ -273,16 +273,16 @@ class ServerDriver(Generated):
         Raises:
             ArgumentValueError: there is none, or several have different passwords.
         """
-        said = next((url.username for url in _split_host_urls(self._url or "")), None)
+        url_user = next((url.username for url in _split_host_urls(self._url or "")), None)
         found = [
             access
             for access in find_logins(value)
-            if access.is_certain or (said is not None and access.login.user == unquote(said))
+            if access.is_certain or (url_user is not None and access.login.user == unquote(url_user))
         ]
         if not found and not find_secret_parts(value).is_certain:
             return None
-        own = [access for access in found if re.search(self.engines, access.engine)]
-        wanted = own or [access for access in found if not access.engine]
+        matching = [access for access in found if re.search(self.engines, access.engine)]
+        wanted = matching or [access for access in found if not access.engine]
         if self._member is not None and value != self._admin:
             wanted = [access for access in found if access.name == self._member]
         if not wanted:
@@ -303,16 +303,16 @@ class ServerDriver(Generated):
         Raises:
             ArgumentValueError: neither the value nor ``url`` has one.
         """
-        access, given = self.access(value), list(_split_host_urls(self._url or ""))
-        found = [url for url in given if url.scheme.partition("+")[0] in self.schemes and url.hostname]
+        access, configured = self.access(value), list(_split_host_urls(self._url or ""))
+        found = [url for url in configured if url.scheme.partition("+")[0] in self.schemes and url.hostname]
         if access is not None and access.hosts:
             scheme = access.engine.partition("+")[0]
             user = f"{quote(access.login.user, safe='')}@" if access.login.user else ""
-            own = _split_host_urls(
+            value_urls = _split_host_urls(
                 f"{scheme if scheme in self.schemes else self.schemes[0]}://{user}{','.join(access.hosts)}"
             )
-            named = {url.hostname: url for url in found}
-            found = [_merge_tls(url._replace(path=access.path), named.get(url.hostname)) for url in own]
+            by_host = {url.hostname: url for url in found}
+            found = [_merge_tls(url._replace(path=access.path), by_host.get(url.hostname)) for url in value_urls]
         if access is not None:
             options = urlencode(access.tls_options, quote_via=quote)
             syntax = detect_syntax(value, access.engine) if options else "url"
@@ -336,12 +336,12 @@ def mark_outcome_unknown() -> Iterator[None]:
         raise
 
 
-def _merge_tls(url: SplitResult, given: SplitResult | None) -> SplitResult:
+def _merge_tls(url: SplitResult, configured: SplitResult | None) -> SplitResult:
     """The entry's URL with the TLS requirements of the option ``url`` for the same host."""
-    if given is None:
+    if configured is None:
         return url
-    query = f"{given.query}&ssl=true" if given.scheme in TLS_SCHEMES else given.query
-    return url._replace(query=query, fragment=given.fragment)
+    query = f"{configured.query}&ssl=true" if configured.scheme in TLS_SCHEMES else configured.query
+    return url._replace(query=query, fragment=configured.fragment)
 
 
 def _split_host_urls(text: str) -> Iterator[SplitResult]:

@@ -74,10 +74,16 @@ class SshKeyDriver:
 
     def __init__(self, means: Means) -> None:
         options = means.options
-        given = options.get("option", ())
-        words = [given] if isinstance(given, str) else given
-        own = ("BatchMode=yes", "IdentitiesOnly=yes", "IdentityAgent=none", "LogLevel=ERROR", "ControlPath=none")
-        self._ssh_args = [word for each in (*own, *words) for word in ("-o", each)]
+        configured = options.get("option", ())
+        words = [configured] if isinstance(configured, str) else configured
+        default_options = (
+            "BatchMode=yes",
+            "IdentitiesOnly=yes",
+            "IdentityAgent=none",
+            "LogLevel=ERROR",
+            "ControlPath=none",
+        )
+        self._ssh_args = [word for each in (*default_options, *words) for word in ("-o", each)]
         self._ssh_args += ["-F", "none", "-p", str(options.get("port", 22)), options["host"]]
         self._file = options.get("file", ".ssh/authorized_keys")
         self._means = means
@@ -129,8 +135,8 @@ class SshKeyDriver:
         files = open_private_folder(environment)
         try:
             path = files.put("key", key, 0o600)
-            there = join(["sh", "-c", f"{script}\necho {_DONE_MARKER}", "sh", self._file, *words])
-            argv = [find_program("ssh", environment), "-i", path, *self._ssh_args, there]
+            remote_command = join(["sh", "-c", f"{script}\necho {_DONE_MARKER}", "sh", self._file, *words])
+            argv = [find_program("ssh", environment), "-i", path, *self._ssh_args, remote_command]
             finished = RunProcess(Command(argv, environment, self._means.directory), self._deadline).perform()
         finally:
             files.close()

@@ -42,7 +42,7 @@ class GitRunner:
         self, *words: str, directory: str, environment: Mapping[str, str], given: bytes | None = None
     ) -> ProcessResult:
         command = Command([self._program, "-c", "core.fsmonitor=false", *words], {**environment, **_OFFLINE}, directory)
-        return RunProcess(command, Deadline(_TIMEOUT), given=given, longest=1 << 28).perform()
+        return RunProcess(command, Deadline(_TIMEOUT), stdin_data=given, max_output=1 << 28).perform()
 
     def parse_config(self, data: bytes | None) -> GitSettings | None:
         """Return a file's settings without following its includes, or ``None`` if it is invalid."""

@@ -34,19 +34,21 @@ def find_repository(git: GitRunner, root: str, home: str) -> RepositoryLayout | 
     if top is None or is_within(home, top):  # such as a repository of dotfiles
         return None
     entry = f"{top}/.git"
-    own = read_pointer(entry) or entry
-    if not os.path.isfile(f"{own}/HEAD"):
+    git_directory = read_pointer(entry) or entry
+    if not os.path.isfile(f"{git_directory}/HEAD"):
         return None
-    if own == entry:
-        return RepositoryLayout(top, own, own)
-    common = read_pointer(f"{own}/commondir")
+    if git_directory == entry:
+        return RepositoryLayout(top, git_directory, git_directory)
+    common = read_pointer(f"{git_directory}/commondir")
     if common is not None:
-        is_linked = os.path.dirname(own) == f"{common}/worktrees" and read_pointer(f"{own}/gitdir") == entry
-        return RepositoryLayout(top, own, common) if is_linked else None
-    trees = (git.parse_config(read_file(os.path.realpath(f"{own}/config"))) or {}).get("core.worktree", ())
+        is_linked = (
+            os.path.dirname(git_directory) == f"{common}/worktrees" and read_pointer(f"{git_directory}/gitdir") == entry
+        )
+        return RepositoryLayout(top, git_directory, common) if is_linked else None
+    trees = (git.parse_config(read_file(os.path.realpath(f"{git_directory}/config"))) or {}).get("core.worktree", ())
     return (
-        RepositoryLayout(top, own, own)
-        if top in (os.path.realpath(os.path.join(own, each)) for each in trees)
+        RepositoryLayout(top, git_directory, git_directory)
+        if top in (os.path.realpath(os.path.join(git_directory, each)) for each in trees)
         else None
     )
 

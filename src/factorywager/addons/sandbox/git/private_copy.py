@@ -121,8 +121,8 @@ class PrivateGitCopy:
         copied = untrusted.read_file(self._config)
         copy, warnings = git.parse_config(copied), []
         if copy is None and untrusted.read_mode(self._config):
-            aside = untrusted.move_aside(self._config)
-            warnings.append(f"the sandbox's copy of {format_path(path)} is invalid; it was saved as {aside}")
+            saved_path = untrusted.move_aside(self._config)
+            warnings.append(f"the sandbox's copy of {format_path(path)} is invalid; it was saved as {saved_path}")
             copied = None
         changes = {} if copy is None else list_changes(base, copy)
         data = untrusted.read_file(path) or b""
@@ -132,31 +132,31 @@ class PrivateGitCopy:
         changes = {key: values for key, values in changes.items() if values != real.get(key, [])}
         conflicts = {key: changes.pop(key) for key in list_changes(base, real) if key in changes}
         harmless = self._policy.select_harmless(self._directory, real, changes)
-        held = {key: values for key, values in changes.items() if key not in harmless}
+        withheld = {key: values for key, values in changes.items() if key not in harmless}
         if harmless:
             with _lock_file(path):
                 data = git.edit_config(untrusted.read_file(path) or b"", harmless)
                 untrusted.write_file(path, data, stat.S_IMODE(mode))
-        merged = git.edit_config(data, held)
+        merged = git.edit_config(data, withheld)
         if untrusted.read_file(self._config) == copied:  # or another sandbox has just changed it
             if merged != copied:
                 untrusted.write_file(self._config, merged)
             record["config"] = git.parse_config(data) if harmless else real
-        new = {key: values for key, values in held.items() if record.get("held", {}).get(key) != values}
-        record["held"] = held
+        new = {key: values for key, values in withheld.items() if record.get("held", {}).get(key) != values}
+        record["held"] = withheld
         return [*warnings, *self._describe_changes(real, harmless, new, conflicts)]
 
     def _describe_changes(
-        self, real: GitSettings, harmless: GitSettings, held: GitSettings, conflicts: GitSettings
+        self, real: GitSettings, harmless: GitSettings, withheld: GitSettings, conflicts: GitSettings
     ) -> Iterator[str]:
         options = ("--file", f"{self._directory}/config")
         for key, values in harmless.items():
             if values and (key.endswith(".pushurl") or (key.endswith(".url") and key in real)):
                 yield f"the sandbox changed git's {key}; check it before you push or fetch"
-        if held:
+        if withheld:
             yield (
-                f"git settings that were changed in the sandbox apply only there: {', '.join(held)}; if you trust "
-                f"them, run: {format_commands(held, *options)}"
+                f"git settings that were changed in the sandbox apply only there: {', '.join(withheld)}; if you trust "
+                f"them, run: {format_commands(withheld, *options)}"
             )
         if conflicts:
             yield (
@@ -168,25 +168,25 @@ class PrivateGitCopy:
         """Refresh the hooks that no command has changed, and report the others once."""
         record, hooks = self._state.record, f"{self._directory}/hooks"
         base, real, copy = record.setdefault("hooks", {}), hash_tree(hooks), hash_tree(self._hooks)
-        held = {}
+        withheld = {}
         for name in sorted({*base, *real, *copy}):
             if copy.get(name) not in (base.get(name), real.get(name)):
-                held[name] = copy.get(name)
+                withheld[name] = copy.get(name)
                 continue
             if copy.get(name) != real.get(name):
                 with suppress(OSError):  # the command has put something else in the place of a directory
                     _copy_entry(f"{hooks}/{name}", f"{self._hooks}/{name}")
             base[name] = real.get(name)
-        new = [name for name in held if record.get("held hooks", {}).get(name, "") != held[name]]
-        record["held hooks"] = held
+        new = [name for name in withheld if record.get("held hooks", {}).get(name, "") != withheld[name]]
+        record["held hooks"] = withheld
         if not new:
             return []
         commands = []
         for name in new:
             target = format_path(f"{hooks}/{name}")
-            if "/" in name and held[name]:
+            if "/" in name and withheld[name]:
                 commands.append(f"mkdir -p {format_path(os.path.dirname(f'{hooks}/{name}'))}")
-            commands.append(f"cp -Pp {quote(f'{self._hooks}/{name}')} {target}" if held[name] else f"rm {target}")
+            commands.append(f"cp -Pp {quote(f'{self._hooks}/{name}')} {target}" if withheld[name] else f"rm {target}")
         return [
             f"git hooks that were changed in the sandbox apply only there: {', '.join(new)}; if you trust them, run: "
             + " && ".join(commands)

@@ -80,14 +80,14 @@ class GitSweeper:
             return
         try:
             filtered = self._git.edit_config(data, undone)
-            aside = untrusted.move_aside(path)
+            saved_path = untrusted.move_aside(path)
             untrusted.write_file(path, filtered, 0o666)
         except (OSError, PlatformError):
             yield _disable_file(path)
         else:
             yield (
                 f"undid git settings that were changed while the sandbox ran: {', '.join(undone)}; if you trust them, "
-                f"run: mv {format_path(aside)} {format_path(path)}"
+                f"run: mv {format_path(saved_path)} {format_path(path)}"
             )
 
 
@@ -97,14 +97,14 @@ def _disable_file(path: str) -> str:
         with suppress(OSError), untrusted.open_parent(path) as (directory, _):
             if not os.access(".", os.W_OK, dir_fd=directory):  # the command has made it read-only
                 os.chmod(".", 0o700, dir_fd=directory)
-        aside = untrusted.move_aside(path)
+        saved_path = untrusted.move_aside(path)
     except OSError as error:
         return (
             f"cannot disable {shown} ({error.strerror}); the sandbox may have written it, so remove it before using git"
         )
     return (
         f"disabled {shown}, which was written while the sandbox ran and can make git run programs; if you trust it, "
-        f"run: mv {format_path(aside)} {shown}"
+        f"run: mv {format_path(saved_path)} {shown}"
     )
 
 

@@ -58,9 +58,13 @@ def select_user_settings(settings: list[tuple[str, str, str]]) -> GitSettings:
 def show_user_files(mounts: Mounts, config: GitSettings, home: str) -> None:
     """Show the files that the settings name, such as the global ignore file, read-only."""
     folder = os.path.join(os.environ.get("XDG_CONFIG_HOME") or f"{home}/.config", "git")
-    named = {"core.excludesfile": [f"{folder}/ignore"], "core.attributesfile": [f"{folder}/attributes"], **config}
+    paths_by_key = {
+        "core.excludesfile": [f"{folder}/ignore"],
+        "core.attributesfile": [f"{folder}/attributes"],
+        **config,
+    }
     for key in _PATH_KEYS:
-        for value in named.get(key, [])[-1:]:
+        for value in paths_by_key.get(key, [])[-1:]:
             path = os.path.normpath(home + value[1:] if value.startswith("~/") else value)
             real = os.path.realpath(path)
             is_private = is_within(os.path.realpath(home), real) or any(

@@ -28,8 +28,8 @@ def load_cargo_settings(registries: Registries, root: str) -> set[RegistryServer
     environment = registries.environment
     paths = cargo.paths(environment, registries.home, os.path.exists)
     config, credentials = (read_user_toml(registries, path) for path in paths)
-    if authority := get_nested(config, "http", "cainfo"):
-        registries.add_ca_file(str(authority), registries.home)
+    if ca_file := get_nested(config, "http", "cainfo"):
+        registries.add_ca_file(str(ca_file), registries.home)
     registries.proxy = (
         registries.proxy or environment.get("CARGO_HTTP_PROXY") or get_nested(config, "http", "proxy") or ""
     )
@@ -76,8 +76,8 @@ def _to_variable_name(name: str) -> str:
 
 def _list_by_name(config: dict[str, Any], key: str) -> dict[str, str]:
     tables = config.get("registries")
-    named = tables.items() if isinstance(tables, dict) else ()
-    return {_to_variable_name(name): str(value) for name, table in named if (value := get_nested(table, key))}
+    pairs = tables.items() if isinstance(tables, dict) else ()
+    return {_to_variable_name(name): str(value) for name, table in pairs if (value := get_nested(table, key))}
 
 
 def _match_variables(registries: Registries, key: str) -> list[re.Match[str]]:

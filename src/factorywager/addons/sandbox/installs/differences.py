@@ -99,7 +99,9 @@ def _find_outside_environments(root: str, environment: Mapping[str, str]) -> Ite
         if environment.get(name, "").lower() in _OFF:
             yield tool, f"set {name}=1 for this project, or activate a virtual environment"
     if variables["poetry"] not in environment:
-        own = os.path.realpath(f"{expand_path('$XDG_CONFIG_HOME/pypoetry', 'POETRY_CONFIG_DIR')}/config.toml")
-        values = (get_nested(read_toml(path), "virtualenvs", "in-project") for path in (f"{root}/poetry.toml", own))
+        poetry_config = os.path.realpath(f"{expand_path('$XDG_CONFIG_HOME/pypoetry', 'POETRY_CONFIG_DIR')}/config.toml")
+        values = (
+            get_nested(read_toml(path), "virtualenvs", "in-project") for path in (f"{root}/poetry.toml", poetry_config)
+        )
         if next((value for value in values if value is not None), None) is False:
             yield "poetry", "run `poetry config --local virtualenvs.in-project true`, or activate a virtual environment"

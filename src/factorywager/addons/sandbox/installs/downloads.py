@@ -37,16 +37,16 @@ class DownloadPolicy(HostPolicy):
     """The credentials of an install, and the servers that it may reach: public ones, and the user's registries.
 
     Args:
-        handed: see `InstallSandbox.describe`.
+        handover: see `InstallSandbox.describe`.
         report: the descriptor from which `run` reads the blocked servers.
     """
 
     suggests_rules = False  # a script chose the server
 
-    def __init__(self, handed: Mapping[str, Any], report: int | None) -> None:
-        self._hosts, self._report = handed["hosts"], report
+    def __init__(self, handover: Mapping[str, Any], report: int | None) -> None:
+        self._hosts, self._report = handover["hosts"], report
         self._blocked: list[str] = []
-        self._trusted = {(_normalize_host(host), port) for host, port in handed["servers"]}
+        self._trusted = {(_normalize_host(host), port) for host, port in handover["servers"]}
         self._credentials = [
             BrokerCredential(
                 f"the credentials for {servers[0][0]}",
@@ -59,11 +59,11 @@ class DownloadPolicy(HostPolicy):
                 ],
                 is_login=True,
             )
-            for placeholder, value, servers in handed["logins"]
+            for placeholder, value, servers in handover["logins"]
             if servers
         ]
-        with_login = {(host, port) for _, _, servers in handed["logins"] for host, port in servers}
-        self.plain = {(host, port) for host, port in handed["plain"]} & with_login
+        with_login = {(host, port) for _, _, servers in handover["logins"] for host, port in servers}
+        self.plain = {(host, port) for host, port in handover["plain"]} & with_login
 
     def must_be_public(self, host: str, port: int) -> bool:
         return (_normalize_host(host), port) not in self._trusted and not is_listed(self._hosts, host, port)
@@ -146,14 +146,14 @@ class DownloadBroker(Broker):
         options: those of `Broker`.
     """
 
-    def __init__(self, handed: Mapping[str, Any], report: int | None, options: Mapping[str, Any]) -> None:
-        self._downloads = DownloadPolicy(handed, report)
-        own = {
+    def __init__(self, handover: Mapping[str, Any], report: int | None, options: Mapping[str, Any]) -> None:
+        self._downloads = DownloadPolicy(handover, report)
+        overrides = {
             "policy": self._downloads,
-            "trusted": f"{options['trusted'] or ''}{handed['authorities']}" or None,
-            "proxy": options["proxy"] or handed["proxy"] or None,
+            "trusted": f"{options['trusted'] or ''}{handover['authorities']}" or None,
+            "proxy": options["proxy"] or handover["proxy"] or None,
         }
-        super().__init__(self._downloads, **{**options, **own})
+        super().__init__(self._downloads, **{**options, **overrides})
 
     def create_injector(self) -> CredentialInjector:
         if self._downloads.get_cached():  # else every connection is a tunnel, and loading the CAs would be wasted
@@ -163,8 +163,8 @@ class DownloadBroker(Broker):
     async def serve_client(self, stream: Stream, values: CredentialInjector) -> None:
         try:
             if self._downloads.plain:
-                stream.unread(begun := await stream.read())
-                if _PLAIN_REQUEST.match(begun):
+                stream.unread(first_bytes := await stream.read())
+                if _PLAIN_REQUEST.match(first_bytes):
                     return await self._serve_plain(stream, values)
             await super().serve_client(stream, values)
         except OSError:  # the client has gone
@@ -190,8 +190,8 @@ class DownloadBroker(Broker):
                 if not request.target.startswith("http://"):
                     raise Rejection(400, "invalid proxy request: use a new connection for HTTPS")
                 return await forwarding.forward(parse_proxy_request(request, HTTP))
-            except Rejection as refusal:
-                return await forwarding.reject(refusal, request)
+            except Rejection as rejection:
+                return await forwarding.reject(rejection, request)
 
         await forwarding.serve(answer)
 

@@ -113,10 +113,10 @@ def list_inputs(command: Sequence[str]) -> list[str]:
     installer, words = identify_installer(command)
     if installer not in _PROGRAMS or installer == "python" or words[:1] in (["run"], ["exec"]):
         return []
-    named = [word for word in words if word.endswith(ARCHIVES)]
+    archives = [word for word in words if word.endswith(ARCHIVES)]
     if _PROGRAMS[installer] == PYTHON:
-        named += [value for option, value in _pair_options(words) if _INPUT_OPTIONS.fullmatch(option)]
-    return [os.path.abspath(path) for path in named if os.path.exists(path)]
+        archives += [value for option, value in _pair_options(words) if _INPUT_OPTIONS.fullmatch(option)]
+    return [os.path.abspath(path) for path in archives if os.path.exists(path)]
 
 
 def _pair_options(words: Sequence[str]) -> list[tuple[str, str]]:

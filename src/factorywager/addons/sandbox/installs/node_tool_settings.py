@@ -95,10 +95,10 @@ def _load_bun_file(registries: Registries) -> None:
     install = next(filter(None, (get_nested(read_user_toml(registries, path), "install") for path in paths)), None)
     if not isinstance(install, dict):
         return
-    if authority := install.get("cafile"):
-        registries.add_ca_file(str(authority), registries.home, is_for_npm=True)
-    own = ("registry", "scopes", "cafile", "cache", "globalDir", "globalBinDir")
-    settings = {key: value for key, value in install.items() if key not in own}
+    if ca_file := install.get("cafile"):
+        registries.add_ca_file(str(ca_file), registries.home, is_for_npm=True)
+    handled_keys = ("registry", "scopes", "cafile", "cache", "globalDir", "globalBinDir")
+    settings = {key: value for key, value in install.items() if key not in handled_keys}
     lines = ["[install]\n", write_toml(settings, lambda _, text: remove_logins(text))]
     if "registry" in install:
         lines.append(f"registry = {_conceal_bun_registry(registries, install['registry'])}\n")

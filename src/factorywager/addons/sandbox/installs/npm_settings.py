@@ -37,8 +37,8 @@ def load_npm_settings(registries: Registries) -> str | None:
 
     environment = registries.environment
     listed, user_file = npm.paths(environment, registries.home, os.path.lexists)
-    named = {re.sub(r"(?i)^p?npm_config_", "", name): name for name in environment if _is_setting(name)}
-    of_variables = {_normalize_setting(key): environment[name] for key, name in named.items()}
+    variables = {re.sub(r"(?i)^p?npm_config_", "", name): name for name in environment if _is_setting(name)}
+    of_variables = {_normalize_setting(key): environment[name] for key, name in variables.items()}
     pnpm = f"{registries.config_home}/pnpm"
     settings: dict[str, str] = {}
     for path in (*_list_global_files(registries), f"{pnpm}/rc", listed, user_file, f"{pnpm}/auth.ini"):
@@ -58,7 +58,9 @@ def load_npm_settings(registries: Registries) -> str | None:
         if (concealed := _conceal_setting(registries, key, value, settings)) is None:
             continue
         if key in of_variables and not key.startswith("//"):
-            registries.variables |= {name: concealed for each, name in named.items() if _normalize_setting(each) == key}
+            registries.variables |= {
+                name: concealed for each, name in variables.items() if _normalize_setting(each) == key
+            }
         else:
             lines.append(_format_line(key, concealed))
         if key.endswith("_authToken") and (variable := _VARIABLE.fullmatch(raw.get(key, ""))):
@@ -87,8 +89,8 @@ def _normalize_setting(key: str) -> str:
 
 def _list_global_files(registries: Registries) -> list[str]:
     environment = registries.environment
-    if named := environment.get("NPM_CONFIG_GLOBALCONFIG") or environment.get("npm_config_globalconfig"):
-        return [named]
+    if override := environment.get("NPM_CONFIG_GLOBALCONFIG") or environment.get("npm_config_globalconfig"):
+        return [override]
     node = os.path.realpath(which("node", path=environment.get("PATH")) or "/usr/bin/node")
     if not node.startswith(("/usr/", "/opt/", f"{registries.home}/.")):  # a project's own is not the user's
         return []

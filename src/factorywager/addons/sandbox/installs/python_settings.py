@@ -66,10 +66,10 @@ def _conceal_setting(registries: Registries, key: str, value: str, uses_keyring:
 def _load_pip_files(registries: Registries) -> bool:
     """Merge pip's files into one, and return whether pip looks for passwords in the store."""
     environment = registries.environment
-    named = environment.get("PIP_CONFIG_FILE")
+    override = environment.get("PIP_CONFIG_FILE")
     paths = ["/etc/xdg/pip/pip.conf", "/etc/pip.conf"]
-    paths += [named] if named else [f"{registries.home}/.pip/pip.conf", f"{registries.config_home}/pip/pip.conf"]
-    texts = {path: text for path in paths if named != "/dev/null" and (text := registries.read_user_file(path))}
+    paths += [override] if override else [f"{registries.home}/.pip/pip.conf", f"{registries.config_home}/pip/pip.conf"]
+    texts = {path: text for path in paths if override != "/dev/null" and (text := registries.read_user_file(path))}
     sections: dict[str, dict[str, str]] = {}
     for path, text in texts.items():
         import configparser
@@ -94,9 +94,9 @@ def _load_pip_files(registries: Registries) -> bool:
 
 
 def _load_uv_files(registries: Registries) -> dict[str, Any]:
-    named = registries.environment.get("UV_CONFIG_FILE")
+    override = registries.environment.get("UV_CONFIG_FILE")
     merged: dict[str, Any] = {}
-    for path in [named] if named else ["/etc/uv/uv.toml", f"{registries.config_home}/uv/uv.toml"]:
+    for path in [override] if override else ["/etc/uv/uv.toml", f"{registries.config_home}/uv/uv.toml"]:
         for key, value in read_user_toml(registries, path).items():
             before = merged.get(key)
             merged[key] = [*value, *before] if isinstance(value, list) and isinstance(before, list) else value
@@ -112,8 +112,8 @@ def _load_uv_logins(registries: Registries, user_table: dict[str, Any], root: st
     tables = [get_nested(read_toml(f"{root}/pyproject.toml"), "tool", "uv"), read_toml(f"{root}/uv.toml"), user_table]
     indexes = [each for table in tables if isinstance(listed := get_nested(table, "index"), list) for each in listed]
     pairs = [(str(get_nested(each, "name")), str(get_nested(each, "url"))) for each in indexes]
-    named = f"{environment.get('UV_INDEX', '')} {environment.get('UV_DEFAULT_INDEX', '')}"
-    pairs += re.findall(r"(?<!\S)([\w.-]+)=(\S+)", named)
+    index_settings = f"{environment.get('UV_INDEX', '')} {environment.get('UV_DEFAULT_INDEX', '')}"
+    pairs += re.findall(r"(?<!\S)([\w.-]+)=(\S+)", index_settings)
     urls = {re.sub(r"\W", "_", name.upper()): url for name, url in pairs}  # the user's own come last, and win
     for found in logins:
         if (url := urls.get(found[1])) is None:

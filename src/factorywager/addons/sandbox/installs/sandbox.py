@@ -117,9 +117,9 @@ class InstallSandbox(Sandbox):
         registries.warnings += check_differences(installation, covers.packages, registries.environment)
         self.notes = [*covers.list_notes(), *(list_skipped_hooks(root) if NODE in installation.ecosystems else ())]
         registries.inputs += installation.inputs
-        own = {f"{home}/{name}" for name in registries.home_files}
+        home_files = {f"{home}/{name}" for name in registries.home_files}
         mounts = self._mounts = _InstallMounts(
-            own, _CLAIMED_SETTINGS if installation.is_generic else _CLAIMED_SETTINGS + _OTHER_TOOL_SETTINGS
+            home_files, _CLAIMED_SETTINGS if installation.is_generic else _CLAIMED_SETTINGS + _OTHER_TOOL_SETTINGS
         )
         mounts.bind(root)
         self._workspaces.append(SandboxStorage(root, "install"))  # with .git read-only, no `Workspace` is needed
@@ -167,12 +167,12 @@ class InstallSandbox(Sandbox):
     def write_ca_bundle(self, bundle: str) -> str:
         """Add the registries' CAs to the broker's bundle, which ends with its own CA; return the new bundle's path."""
         registries, known = self._registries, read_text(bundle)
-        own = known[known.rindex("-----BEGIN") :]
-        named = os.path.realpath(registries.environment.get("NODE_EXTRA_CA_CERTS") or os.devnull)
+        broker_ca = known[known.rindex("-----BEGIN") :]
+        extra_ca_file = os.path.realpath(registries.environment.get("NODE_EXTRA_CA_CERTS") or os.devnull)
         self._node_authorities = f"{bundle}.node"
         texts = {
             self._node_authorities: _read_certificates(
-                [named, *registries.npm_ca_files], [own, *registries.inline_cas]
+                [extra_ca_file, *registries.npm_ca_files], [broker_ca, *registries.inline_cas]
             ),
             f"{bundle}.all": known + self._authorities,
         }
@@ -259,11 +259,13 @@ def _share_inputs(mounts: Mounts, registries: Registries, root: str) -> dict[str
     return copies
 
 
-def _find_pnpm_store(named: str | None, root: str, home: str) -> str:
+def _find_pnpm_store(configured: str | None, root: str, home: str) -> str:
     """Return the path of the store that pnpm uses outside.  With another one, it would discard ``node_modules``."""
-    if named:
+    if configured:
         return os.path.normpath(
-            f"{home}/{named[2:]}" if named.startswith("~/") else os.path.join(get_current_directory(), named)
+            f"{home}/{configured[2:]}"
+            if configured.startswith("~/")
+            else os.path.join(get_current_directory(), configured)
         )
     default = f"{os.environ.get('PNPM_HOME') or f'{data_home()}/pnpm'}/store"
     existing, device = default, os.stat(root).st_dev

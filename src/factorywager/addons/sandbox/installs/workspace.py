@@ -147,10 +147,10 @@ def find_environments(command: Sequence[str], environment: Mapping[str, str], ro
     if identify_installer(command)[0] != "pip":  # only pip installs into the environment that it is in
         programs = []
     programs += [command[at + 1] for at, word in enumerate(command[:-1]) if word in ("--python", "-p")]
-    named = [environment.get("VIRTUAL_ENV", ""), environment.get("UV_PROJECT_ENVIRONMENT", "")]
-    named += [each if os.path.isdir(each) else os.path.dirname(os.path.dirname(each)) for each in programs]
+    configured = [environment.get("VIRTUAL_ENV", ""), environment.get("UV_PROJECT_ENVIRONMENT", "")]
+    configured += [each if os.path.isdir(each) else os.path.dirname(os.path.dirname(each)) for each in programs]
     found = []
-    for path in map(os.path.abspath, filter(None, named)):
+    for path in map(os.path.abspath, filter(None, configured)):
         real = os.path.realpath(path)
         if passes_through(root, path) or _is_too_wide(real, home) or is_within(root, real):
             continue

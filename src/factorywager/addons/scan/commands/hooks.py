@@ -48,8 +48,8 @@ def install(session: Session, options: Options) -> Result[Any]:
     """Write the hooks, with the options of `FORWARDED_OPTIONS` that were chosen beside ``--install-hook``."""
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
-    promise = options.tense("installed", "install")
-    notes = [f"{promise} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}"]
+    verb = options.tense("installed", "install")
+    notes = [f"{verb} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}"]
     notes += [f"{path}: another hook exists and was not changed; {hint}" for path, hint in done.left]
     if done.shared is not None:
         notes.append(f"core.hooksPath is set to {done.shared}, so these hooks run in every repository that uses it")
@@ -96,9 +96,9 @@ def _read(path: str, deadline: Deadline) -> Any:
 def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedObjects:
     """The push as git describes it, or as pre-commit does, which keeps standard input (pre-commit.com, "pre-push")."""
     if "PRE_COMMIT" in os.environ:
-        there, wanted = (os.environ.get(f"PRE_COMMIT_{name}_REF", "") for name in ("FROM", "TO"))
+        remote_ref, wanted = (os.environ.get(f"PRE_COMMIT_{name}_REF", "") for name in ("FROM", "TO"))
         remote = os.environ.get("PRE_COMMIT_REMOTE_NAME", "")
-        return git_changes.PushedObjects(remote, [wanted or "HEAD"], [there] if there else [])
+        return git_changes.PushedObjects(remote, [wanted or "HEAD"], [remote_ref] if remote_ref else [])
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     while not sys.stdin.isatty() and (size := read_into(0, chunk, deadline)) != 0:
         if size is None or len(raw) > _MAX_INPUT_SIZE:

@@ -76,34 +76,34 @@ def run(session: Session, options: Options) -> Result[Proof]:
         return _verify(session, options, options.verify)
     if options.key is not None:
         raise ArgumentValueError("--key requires --verify")
-    seals = options.html or options.json
+    should_seal = options.html or options.json
     notes = _dry_run_notes(session, options) if options.dry_run else []
-    report = proof.prove if seals and not options.dry_run else proof.build_unsealed_report
+    report = proof.prove if should_seal and not options.dry_run else proof.build_unsealed_report
     with line.make_scan_progress(session.output) as on_progress:
         wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
-        made = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
+        report_data = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
     text: str | None = None
     if options.html and not options.dry_run:
-        text = session.run(sealing.seal_page(session.get_cached(open_main_store), made, escape_text))
+        text = session.run(sealing.seal_page(session.get_cached(open_main_store), report_data, escape_text))
     elif not options.json:
-        text = _render_text(session, made)
-    document = {**made, **{name: made.get(name) for name in ("signer", "seal", "signature")}}
-    return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(made))
+        text = _render_text(session, report_data)
+    document = {**report_data, **{name: report_data.get(name) for name in ("signer", "seal", "signature")}}
+    return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(report_data))
 
 
 def _dry_run_notes(session: Session, options: Options) -> list[str]:
     """The notes of a dry run, which prints text in place of a page, and no seal."""
     if not (options.html or options.json):
         return ["--dry-run has no effect: a text report changes nothing"]
-    there = session.run(proof.check_sealing(session.get_cached(open_main_store)))
-    keys = "the store's keys" if there else "new keys that would be saved in the store"
+    has_key = session.run(proof.check_sealing(session.get_cached(open_main_store)))
+    keys = "the store's keys" if has_key else "new keys that would be saved in the store"
     return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
 
 
-def _exit_status(made: dict[str, Any]) -> int:
-    if made["scan"]["found"]:
+def _exit_status(report_data: dict[str, Any]) -> int:
+    if report_data["scan"]["found"]:
         return EXIT_FOUND
-    return 0 if made["clean"] and "Inconclusive" not in page.verdict(made) else EXIT_UNSEARCHED
+    return 0 if report_data["clean"] and "Inconclusive" not in page.verdict(report_data) else EXIT_UNSEARCHED
 
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:
@@ -138,9 +138,9 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     return Result(None if report is None else lambda: cast("Proof", report), note=note)
 
 
-def _render_text(session: Session, made: dict[str, Any]) -> str:
+def _render_text(session: Session, report_data: dict[str, Any]) -> str:
     """The page as text, signed if the store has a key for it."""
-    lines = [PageLine(each.kind, (escape_text("".join(each.parts)),)) for each in page.lines(made)]
+    lines = [PageLine(each.kind, (escape_text("".join(each.parts)),)) for each in page.lines(report_data)]
     signed = session.run(sealing.sign_text(session.get_cached(open_main_store), "\n".join(map(_indent_line, lines))))
     if signed is None:
         lines.append(

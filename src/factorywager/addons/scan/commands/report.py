@@ -69,9 +69,9 @@ def _label_entry(session: Session, report: ScanReport, ref: Ref, member: str = "
 
 
 def _label_entries(session: Session, report: ScanReport, finding: Finding) -> str:
-    named = ", ".join(_label_entry(session, report, ref, member) for ref, member, _ in finding.list_entries())
+    listing = ", ".join(_label_entry(session, report, ref, member) for ref, member, _ in finding.list_entries())
     old = "revoked value" if finding.is_revoked else "previous version"
-    return named + f" ({old})" * finding.is_replaced
+    return listing + f" ({old})" * finding.is_replaced
 
 
 def summarize_scan(session: Session, report: ScanReport, *, is_partial: bool, verbose: bool) -> str:
@@ -191,9 +191,9 @@ def _describe_skipped(skipped: SkippedPath) -> str:
 def _list_details(session: Session, report: ScanReport, skipped: Sequence[SkippedPath]) -> Iterator[str]:
     """Everything that the summary only counts."""
     yield from map(_describe_skipped, skipped)
-    for by, files, directories in report.excluded:
+    for excluder, files, directories in report.excluded:
         ending = "y" if directories == 1 else "ies"
-        yield f"excluded by {by}: {format_count(files, 'file')}, {directories:,} director{ending}"
+        yield f"excluded by {excluder}: {format_count(files, 'file')}, {directories:,} director{ending}"
     for left in report.left_out:
         what = "a previous version of " * left.is_replaced + _label_entry(session, report, left.ref, left.member)
         advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
@@ -222,27 +222,30 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
             by_reason.setdefault(left.why, []).append(left)
     for why, entries in by_reason.items():
         names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
-        named = join_first(names, _MAX_NAMED)
+        listing = join_first(names, _MAX_NAMED)
         if why == TOO_SHORT:
             session.output.warning(
-                f"did not search for {named}: values shorter than {MIN_VALUE_LENGTH} characters match too "
+                f"did not search for {listing}: values shorter than {MIN_VALUE_LENGTH} characters match too "
                 "much by chance"
             )
         elif why == ORDINARY:
             session.output.warning(
-                f"did not search for {named}: common words match too much by chance (use --only NAME to search anyway)"
+                f"did not search for {listing}: common words match too much by chance (use --only NAME to "
+                "search anyway)"
             )
         elif why == PROTECTED:
             session.output.warning(
-                f"did not search for {named} (protected); add --protected to search for protected secrets too"
+                f"did not search for {listing} (protected); add --protected to search for protected secrets too"
             )
         elif why.startswith(UNREADABLE):
-            session.output.warning(f"did not search for {named}: the value {why}")
+            session.output.warning(f"did not search for {listing}: the value {why}")
         elif why == FROM_COMMAND:
-            session.output.warning(f"did not search for {named}: a scan does not run the command that prints the value")
+            session.output.warning(
+                f"did not search for {listing}: a scan does not run the command that prints the value"
+            )
         elif why == FORGOTTEN:
             session.output.warning(
-                f"did not search for the leaked value of {named} because it is no longer stored; once it is revoked, "
+                f"did not search for the leaked value of {listing} because it is no longer stored; once it is revoked, "
                 f"run `fw revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
             )
     if report.needs_values and report.has_no_secrets:

@@ -269,5 +269,5 @@ def _find_homepage() -> str:
         urls = metadata("factorywager").get_all("Project-URL") or []
     except PackageNotFoundError:  # run from a source tree
         urls = []
-    named = dict(url.split(", ", 1) for url in urls)
-    return named.get("Homepage") or named.get("Repository") or "urn:factorywager"
+    by_label = dict(url.split(", ", 1) for url in urls)
+    return by_label.get("Homepage") or by_label.get("Repository") or "urn:factorywager"

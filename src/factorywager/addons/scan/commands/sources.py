@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
 def open_main_store(session: Session) -> Operations:
     """Open the store that has the keys of baselines and reports: under `fw ssh`, this machine's own if it has one."""
-    own = find_own_store(session.settings)
-    return session.operations if own is None else session.open_store(own)
+    own_store = find_own_store(session.settings)
+    return session.operations if own_store is None else session.open_store(own_store)
 
 
 def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None]:

@@ -92,9 +92,9 @@ def _read_saved_plan(path: str, timeout: float) -> tuple[str, SyncConsent]:
     """The seal of a plan that was saved, and what the user had allowed then."""
     raw = read_user_file(path, FileKind("a sync plan", 1 << 26), Deadline(timeout)).raw
     try:
-        said = json.loads(raw)
-        FORMAT.check_version(said.get("format"))
-        return str(said["seal"]), SyncConsent(**said["allowed"])
+        document = json.loads(raw)
+        FORMAT.check_version(document.get("format"))
+        return str(document["seal"]), SyncConsent(**document["allowed"])
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
         raise ArgumentValueError(
             f"{path} is not a valid sync plan", hint="create one with `fw sync plan --save FILE`"

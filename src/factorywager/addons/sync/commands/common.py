@@ -75,22 +75,22 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
         AccessDeniedError: the project is not allowed: its file would decide where this user's secrets go.
         ArgumentValueError: the remote would sync a service with itself.
     """
-    pairing = select_remote(list_remotes(session), name)
+    remote = select_remote(list_remotes(session), name)
     Trust().require(current.project(session), "its secrets cannot be synced with a remote")
-    session.purpose = f"sync {pairing.name}"
-    other = session.open_store(pairing.store)
+    session.purpose = f"sync {remote.name}"
+    other = session.open_store(remote.store)
     try:
-        if pairing.store in (session.settings.store, session.store) and pairing.here == pairing.there:
+        if remote.store in (session.settings.store, session.store) and remote.here == remote.there:
             raise ArgumentValueError(
-                f"sync.{pairing.name} would sync a service with itself",
+                f"sync.{remote.name} would sync a service with itself",
                 hint="set a different `store` or `service` for this remote",
             )
         manifest = current.project(session).manifest
         labels = {each.entry: name for name, each in manifest.declarations.items() if each.foreign_entry is None}
         project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
-        is_team = pairing.store == "team" and manifest.reads_team
+        is_team = remote.store == "team" and manifest.reads_team
         copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
-        syncs = Syncer(session.operations, other, pairing, int(time.time()), project, copies)
+        syncs = Syncer(session.operations, other, remote, int(time.time()), project, copies)
         try:
             yield syncs
         finally:
@@ -147,21 +147,21 @@ def build_plan_document(
 
 def list_notes(plan: ChangePlan) -> tuple[str, ...]:
     """Lines about variables that are stored twice, and about a store that was restored from a copy."""
-    twins = tuple(
+    duplicate_notes = tuple(
         f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
         f"right value in {variable}, delete {entry} (both with --service), then run `fw sync apply --prune`"
         for entry, variable in plan.twins.items()
     )
     if plan.older is None:
-        return twins
+        return duplicate_notes
     who = {"here": "your store appears", "there": "the remote appears", "both": "both stores appear"}[plan.older]
     return (
-        *twins,
+        *duplicate_notes,
         f"{who} to have been restored from a backup; older values will not overwrite newer ones",
     )
 
 
-def describe_other_profiles(session: Session, pairing: SyncRemote) -> list[str]:
+def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
     """A line that names the project's other services in the user's store, because a sync covers one profile."""
     project = current.project(session)
     inventory = current.find_inventory(session) if set(project.profiles) - {"default"} else None
@@ -169,7 +169,7 @@ def describe_other_profiles(session: Session, pairing: SyncRemote) -> list[str]:
         place.ref.service
         for place in (inventory.places if inventory else ())
         if place.ref and place.operations and place.operations.store is session.operations.store
-        if place.resolver.project.directory == project.directory and place.ref.service != pairing.here
+        if place.resolver.project.directory == project.directory and place.ref.service != remote.here
     }
     return [f"to sync the secrets in {', '.join(sorted(others))} too, use --profile"] if others else []
 

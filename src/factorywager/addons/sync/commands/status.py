@@ -24,19 +24,19 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
     found: list[SyncStatus] = []
-    for pairing in list_remotes(session).values():
-        syncs = Syncer(session.operations, session.operations, pairing, 0)
+    for remote in list_remotes(session).values():
+        syncs = Syncer(session.operations, session.operations, remote, 0)
         try:
-            runs, in_step = session.run(syncs.runs()), session.run(syncs.count_in_sync())
+            runs, in_sync = session.run(syncs.runs()), session.run(syncs.count_in_sync())
         finally:
             syncs.close()
         found.append(
             {
-                "pairing": pairing.name,
-                "other": pairing.store,
-                "service": pairing.there,
-                "direction": "both" if pairing.pulls and pairing.pushes else "pull" if pairing.pulls else "push",
-                "in_step": in_step,
+                "pairing": remote.name,
+                "other": remote.store,
+                "service": remote.there,
+                "direction": "both" if remote.pulls and remote.pushes else "pull" if remote.pulls else "push",
+                "in_step": in_sync,
                 "runs": [
                     {
                         "begun": format_iso_seconds(each.begun),

@@ -47,21 +47,21 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError("--stamp requires --output")
     if options.json:
         raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
-    found = find_log(session)
+    log = find_log(session)
     try:
-        seed = session.run(read_seed(found.keeper, found.state))
-        tree = pruning.build_tree(found.directory, seed)
+        seed = session.run(read_seed(log.keeper, log.state))
+        tree = pruning.build_tree(log.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
             return Result(note=f"would create a checkpoint of {tree.size:,} records")
-        note = session.run(checkpoints.make(found.keeper, found.state.log, tree))
+        note = session.run(checkpoints.make(log.keeper, log.state.log, tree))
         notes = []
         if options.openbao is not None:
-            _keep_in_openbao(session, found.keeper, options.openbao, note)
+            _keep_in_openbao(session, log.keeper, options.openbao, note)
             notes.append(
                 f"saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on"
             )
     finally:
-        found.keeper.close()
+        log.keeper.close()
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
@@ -77,9 +77,9 @@ def run(session: Session, options: Options) -> Result[None]:
     return Result(text=None if notes else note.rstrip("\n"), note=notes)
 
 
-def _keep_in_openbao(session: Session, keeper: Operations, path: str, note: str) -> None:
+def _keep_in_openbao(session: Session, key_store: Operations, path: str, note: str) -> None:
     server = session.open_store("openbao")
     try:
-        session.run(checkpoint_storage.save_to_openbao(server, keeper, path, note))
+        session.run(checkpoint_storage.save_to_openbao(server, key_store, path, note))
     finally:
         server.close()

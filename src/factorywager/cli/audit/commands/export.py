@@ -44,23 +44,23 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError(
             "--json cannot be combined with an export format", hint="remove --json, or run `fw audit show --json`"
         )
-    found, seed = find_log_and_seed(session)
-    log = found.state.log
+    opened, seed = find_log_and_seed(session)
+    log = opened.state.log
     start = number = 0 if options.cursor is None else _position(options.cursor, log, options.timeout)
-    if start > found.state.step.number:
+    if start > opened.state.step.number:
         raise CorruptError(
-            f"the cursor is at record {start:,}, but the log has only {found.state.step.number:,} records",
+            f"the cursor is at record {start:,}, but the log has only {opened.state.step.number:,} records",
             hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
             store=STORE,
         )
-    form, host = FORMATTERS[options.form], gethostname()
-    for entry in LogReader(found.directory, seed).since(start):
+    formatter, host = FORMATTERS[options.form], gethostname()
+    for entry in LogReader(opened.directory, seed).since(start):
         if start and number == start < entry.record.number:
             session.output.warning(
                 f"{entry.record.number - start:,} records were removed before they could be exported"
             )
         if entry.record.op not in METADATA_OPS:
-            write(form(AuditEvent(log, entry.record, entry.who), host))
+            write(formatter(AuditEvent(log, entry.record, entry.who), host))
         number = entry.record.number + 1
     if options.cursor is not None and number > start:
         write_atomically(options.cursor, f"{log} {number}\n".encode(), 0o600)

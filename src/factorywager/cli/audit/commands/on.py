@@ -32,12 +32,12 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     from ....middleware.audit.switching import get_log_directory, turn_on
 
     chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
-    switches = sum((switch for switch, given in chosen.items() if given), 0)
+    switches = sum((switch for switch, is_set in chosen.items() if is_set), 0)
     state = session.run(turn_on(session.operations, switches))
     path = get_log_directory()
-    done = options.tense("turned on", "turn on")
+    verb = options.tense("turned on", "turn on")
     note = (
-        f"{done} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}); view it with "
+        f"{verb} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}); view it with "
         "`fw audit show`"
     )
     return Result(lambda: document(state, path), note=note)

@@ -24,20 +24,22 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditPruned]:
-    found, seed = find_log_and_seed(session)
-    old = pruning.find_prunable(found.directory, seed, options.when)
+    log, seed = find_log_and_seed(session)
+    old = pruning.find_prunable(log.directory, seed, options.when)
     if old.segments and not options.dry_run:
-        session.run(pruning.prune(found.directory, old))
+        session.run(pruning.prune(log.directory, old))
     files = [segment.name for segment in old.segments]
-    packed = [name for name in pruning.compress_segments(found.directory, dry_run=options.dry_run) if name not in files]
+    compressed = [
+        name for name in pruning.compress_segments(log.directory, dry_run=options.dry_run) if name not in files
+    ]
     what = ", ".join(files) or "nothing: no log file is that old"
     notes = [f"{options.tense('removed', 'remove')} {what}"]
-    if packed:
-        notes.append(f"{options.tense('compressed', 'compress')} {', '.join(packed)}")
+    if compressed:
+        notes.append(f"{options.tense('compressed', 'compress')} {', '.join(compressed)}")
     return Result(
         lambda: {
             "removed": files,
-            "compressed": packed,
+            "compressed": compressed,
             "records": old.tree.size,
             "dry_run": options.dry_run,
         },

@@ -63,19 +63,19 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditReport]:
-    found = count_by_clause(event for event, trusted in read_latest_events(session, options.since) if trusted)
+    counts = count_by_clause(event for event, trusted in read_latest_events(session, options.since) if trusted)
     log = find_log(session)
     try:
         verdict = session.run(verify(log.keeper, log.directory, log.state))
     finally:
         log.keeper.close()
     lines = describe_verdict(verdict)
-    rows = [(clause.names, clause.wants, f"{count:,}") for clause, count in zip(CLAUSES, found, strict=True)]
+    rows = [(clause.names, clause.wants, f"{count:,}") for clause, count in zip(CLAUSES, counts, strict=True)]
     return Result(
         lambda: {
             "clauses": [
                 {"clauses": clause.names, "wants": clause.wants, "records": count}
-                for clause, count in zip(CLAUSES, found, strict=True)
+                for clause, count in zip(CLAUSES, counts, strict=True)
             ],
             "log": lines,
         },
@@ -86,8 +86,8 @@ def run(session: Session, options: Options) -> Result[AuditReport]:
 
 def count_by_clause(events: Iterable[AuditEvent]) -> list[int]:
     """The number of records for each of `CLAUSES`."""
-    found = [0] * len(CLAUSES)
+    counts = [0] * len(CLAUSES)
     for event in events:
         for at, clause in enumerate(CLAUSES):
-            found[at] += clause.shows(event)
-    return found
+            counts[at] += clause.shows(event)
+    return counts

@@ -45,20 +45,20 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
     ]
     rows = [
         (
-            _LABELS.get(why, why),
-            format_local(moment),
+            _LABELS.get(reason, reason),
+            format_local(timestamp),
             event.record.op,
             escape_text(event.entries),
             event.outcome,
             escape_text(event.program),
         )
-        for why, moment, event in found
+        for reason, timestamp, event in found
     ]
     return Result(
         lambda: [
             {
-                "why": why,
-                "time": format_iso(moment),
+                "why": reason,
+                "time": format_iso(timestamp),
                 "number": event.record.number,
                 "operation": event.record.op,
                 "service": event.service,
@@ -66,7 +66,7 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
                 "end": event.outcome,
                 "program": event.program,
             }
-            for why, moment, event in found
+            for reason, timestamp, event in found
         ],
         table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows) if rows else None,
         note=() if rows else "no unusual activity found",

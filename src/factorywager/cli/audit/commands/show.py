@@ -71,8 +71,8 @@ def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
     found = list(islice(_select_events(session, options), options.limit))[::-1]
     if not found:
         return Result(list, note="no matching records in the audit log")
-    heads = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
-    return Result(lambda: [_document(*each) for each in found], table=Table(heads, [_row(*each) for each in found]))
+    headers = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
+    return Result(lambda: [_document(*each) for each in found], table=Table(headers, [_row(*each) for each in found]))
 
 
 def _follow(session: Session, options: Options) -> NoReturn:
@@ -120,8 +120,8 @@ def _matches(session: Session, event: AuditEvent, options: Options) -> bool:
 
 def _programs(event: AuditEvent) -> set[str]:
     """The names of the program, of its parent processes, and of the program that it acted for."""
-    own = str(event.who.get("program", "")).rpartition("/")[2]
-    return {own, event.purpose, *event.who.get("parents", ())}
+    program = str(event.who.get("program", "")).rpartition("/")[2]
+    return {program, event.purpose, *event.who.get("parents", ())}
 
 
 def _moment(event: AuditEvent) -> datetime:

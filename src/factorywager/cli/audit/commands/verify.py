@@ -45,21 +45,21 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
     if options.key is not None and options.checkpoint is None:
         raise ArgumentValueError("--key requires --checkpoint")
     try:
-        found = find_log(session)
+        log = find_log(session)
     except NotFoundError:
         _check_log_never_existed(session)
         raise
     try:
         check = accept if options.accept else verify
-        verdict = session.run(check(found.keeper, found.directory, found.state))
+        verdict = session.run(check(log.keeper, log.directory, log.state))
         compared = []
         if options.checkpoint is not None:
-            compared = _compare(session, found, [session.run(checkpoints.read(options.checkpoint))], "", options.key)
-        kept = _read_openbao_checkpoints(session, found, verdict)
-        if kept:
-            compared += _compare(session, found, kept, " in OpenBao")
+            compared = _compare(session, log, [session.run(checkpoints.read(options.checkpoint))], "", options.key)
+        saved = _read_openbao_checkpoints(session, log, verdict)
+        if saved:
+            compared += _compare(session, log, saved, " in OpenBao")
     finally:
-        found.keeper.close()
+        log.keeper.close()
     failure = None
     if verdict.faults:
         failure = CorruptError(
@@ -88,9 +88,9 @@ def _check_log_never_existed(session: Session) -> None:
         )
 
 
-def _read_openbao_checkpoints(session: Session, found: OpenedLog, verdict: LogVerdict) -> list[SignedCheckpoint]:
+def _read_openbao_checkpoints(session: Session, log: OpenedLog, verdict: LogVerdict) -> list[SignedCheckpoint]:
     """This log's checkpoints in OpenBao; if it does not return them, the verdict contains the reason."""
-    path = session.run(checkpoint_storage.find_openbao_path(found.keeper, found.state.log))
+    path = session.run(checkpoint_storage.find_openbao_path(log.keeper, log.state.log))
     if path is None:
         return []
     try:
@@ -106,7 +106,7 @@ def _read_openbao_checkpoints(session: Session, found: OpenedLog, verdict: LogVe
 
 
 def _compare(
-    session: Session, found: OpenedLog, kept: Sequence[SignedCheckpoint], where: str, key_file: str | None = None
+    session: Session, log: OpenedLog, saved: Sequence[SignedCheckpoint], where: str, key_file: str | None = None
 ) -> list[str]:
     """Compare the log with signed checkpoints, and return the lines that report the result.
 
@@ -117,15 +117,15 @@ def _compare(
     if key_file is not None:
         key = session.run(signing.read_public_key(key_file))
     else:
-        signer = session.run(signing.find(found.keeper))
+        signer = session.run(signing.find(log.keeper))
         if signer is None:
             raise NotFoundError("the store has no checkpoint signing key", hint="pass the public key with --key")
         key = signer.public
         signer.wipe()
-    sizes = [signed.checkpoint.size for signed in kept]
-    trees = pruning.build_trees(found.directory, session.run(read_seed(found.keeper, found.state)), sizes)
-    for signed, tree in zip(kept, trees, strict=True):
-        checkpoints.compare(signed, key, found.state.log, tree)
+    sizes = [signed.checkpoint.size for signed in saved]
+    trees = pruning.build_trees(log.directory, session.run(read_seed(log.keeper, log.state)), sizes)
+    for signed, tree in zip(saved, trees, strict=True):
+        checkpoints.compare(signed, key, log.state.log, tree)
     return [f"all {max(sizes):,} records covered by the checkpoint{where} are intact"]
 
 

@@ -42,8 +42,8 @@ def run(session: Session, options: Options) -> Result[Allowed]:
     changed = shell != had_shell or not all(map(trust.is_allowed, [*members, project]))
     for each in () if options.dry_run else [*members, project]:
         trust.allow(each, shell=shell)
-    more = _describe_loading(project, members, shell=shell)
-    return build_trust_result(session, options, allowed=True, changed=changed, more=more)
+    extra_note = _describe_loading(project, members, shell=shell)
+    return build_trust_result(session, options, allowed=True, changed=changed, extra_note=extra_note)
 
 
 def _list_members(session: Session) -> list[Project]:
@@ -63,20 +63,22 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
         apps = ", ".join(os.path.relpath(each.directory) for each in members)
         also = f" The manifests in {apps} are allowed too." if apps else ""
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
-        but = f" except {', '.join(files)} (passed as files)" if files else ""
-        return f"The shell hook (`fw hook`) will load the project's variables{but}, until you run `fw deny`.{also}"
+        exception = f" except {', '.join(files)} (passed as files)" if files else ""
+        return (
+            f"The shell hook (`fw hook`) will load the project's variables{exception}, until you run `fw deny`.{also}"
+        )
     if names := list_deliverable(project.manifest, "shell"):
         return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."
     return "To load its variables with the shell hook (`fw hook`), run `fw allow --shell`."
 
 
 def build_trust_result(
-    session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, more: str | None = None
+    session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, extra_note: str | None = None
 ) -> Result[Allowed]:
     """The report of `allow` and `deny`.
 
     Args:
-        more: a further note for the user.
+        extra_note: a further note for the user.
     """
     project = current.project(session)
     if options.dry_run:
@@ -93,5 +95,5 @@ def build_trust_result(
             "changed": changed and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=[message, *([more] if more else [])],
+        note=[message, *([extra_note] if extra_note else [])],
     )

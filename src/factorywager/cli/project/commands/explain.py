@@ -61,7 +61,7 @@ class Options(ReadingOptions):
 def run(session: Session, options: Options) -> Result[Explained]:
     manifest = current.project(session).manifest
     resolver = current.resolver(session)
-    outcome = changed = read = None
+    outcome = changed = last_read = None
     others: list[PlaceExplained] = []
     if settings := session.run(resolver.read_settings([options.name], callers_first=True)):
         wipe_outcomes(settings)
@@ -70,7 +70,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
         resolver.check_names([options.name])
     declaration = manifest.declarations[options.name] if outcome is None else outcome.declaration
     if outcome is None and not options.offline:
-        read = _find_last_read(session, declaration)  # before this reads it
+        last_read = _find_last_read(session, declaration)  # before this reads it
         found = session.run(resolver.predict_run([options.name]))
         wipe_outcomes(found)
         outcome = found[options.name]
@@ -83,7 +83,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
         info = session.run(resolver.find_info(outcome))
         changed = info and (info.modified or info.created)
     due = None if outcome is None else describe_due_dates(session, {options.name: outcome}).get(options.name)
-    links = _explain_sources(session, declaration, outcome)
+    sources = _explain_sources(session, declaration, outcome)
     keys = [] if settings else _list_keys(manifest, declaration)
     scopes = [name for name, names in manifest.scopes.items() if options.name in names]
     commands = [
@@ -98,7 +98,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
             {"key": key, "value": value, "place": places[-1] if places else None, "overrode": list(places[:-1])}
             for key, value, places in keys
         ],
-        "links": links,
+        "links": sources,
         "others": others,
         "status": None if outcome is None else outcome.state,
         "source": None if outcome is None else outcome.source,
@@ -106,8 +106,8 @@ def run(session: Session, options: Options) -> Result[Explained]:
         "problem": None if outcome is None else outcome.problem,
         "due": due,
         "changed": format_iso(changed),
-        "read": read and format_iso_seconds(read.record.time / 1e6),
-        "read_by": read and f"{read.program} {read.purpose}".rstrip(),
+        "read": last_read and format_iso_seconds(last_read.record.time / 1e6),
+        "read_by": last_read and f"{last_read.program} {last_read.purpose}".rstrip(),
         "delivery": declaration.delivery,
         "scopes": scopes,
         "commands": commands,
@@ -164,8 +164,8 @@ def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | 
     from ....model.operation import Verb
     from ...audit_log import read_latest_events
 
-    keeper = current.resolver(session).destination(declaration)
-    refs = set() if keeper is None else {(ref.service, ref.name) for ref in keeper.list_refs(declaration)}
+    destination = current.resolver(session).destination(declaration)
+    refs = set() if destination is None else {(ref.service, ref.name) for ref in destination.list_refs(declaration)}
     reading = {verb.name for verb in Verb.ALL if verb.reads}
     try:
         for event, _ in islice(read_latest_events(session), _MAX_AUDIT_RECORDS):
@@ -197,9 +197,9 @@ def _explain_sources(session: Session, declaration: Declaration, outcome: ValueO
         return []
     places = current.resolver(session).describe_sources(declaration)
     tried = {} if outcome is None else {each.source: each.why for each in outcome.tried}
-    links: list[LinkExplained] = []
+    sources: list[LinkExplained] = []
     ended = False
-    for link, place in zip(declaration.chain, places, strict=True):
+    for source, place in zip(declaration.chain, places, strict=True):
         if outcome is None:
             state = "would be checked"
         elif place in tried:
@@ -211,8 +211,8 @@ def _explain_sources(session: Session, declaration: Declaration, outcome: ValueO
             )
         else:
             state = "was not checked"
-        links.append({"source": link.source, "place": place, "state": state, "goes_on": link.goes_on})
-    return links
+        sources.append({"source": source.source, "place": place, "state": state, "goes_on": source.goes_on})
+    return sources
 
 
 def _is_passed_to_command(manifest: Manifest, declaration: Declaration, command: Any) -> bool:
@@ -253,12 +253,12 @@ def _format_explanation(document: Explained) -> list[str]:
         ]
     lines += ["", f"{name} is declared at {', '.join(document['declared'])}:"]
     for each in document["keys"]:
-        over = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
+        overrides = f", overrides {', '.join(reversed(each['overrode']))}" if each["overrode"] else ""
         meaning = (
             f": {_KEY_DESCRIPTIONS[each['key']]}" if each["place"] is None and each["key"] in _KEY_DESCRIPTIONS else ""
         )
         lines.append(
-            f"  {each['key']} = {format_toml_value(each['value'])}  ({each['place'] or 'default'}{meaning}{over})"
+            f"  {each['key']} = {format_toml_value(each['value'])}  ({each['place'] or 'default'}{meaning}{overrides})"
         )
     receivers = ", ".join(_RECEIVERS[each] for each in DELIVERIES[document["delivery"]]) or "`compose` only"
     lines += ["", f"Profiles: {', '.join(document['profiles'])}"]

@@ -29,9 +29,9 @@ def describe_place(place: ValueLocation) -> str:
     """Return a line for a place of a variable that the command has left as it is."""
     if place.kind == "manifest":
         return f"{place.description}, which could not be loaded: {place.error}"
-    where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+    location = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
     unknown = "" if place.error is None else f", which could not be checked: {place.error}"
-    return f"{place.variable} in {requirement.describe_place(where)}{unknown}"
+    return f"{place.variable} in {requirement.describe_place(location)}{unknown}"
 
 
 def list_remaining_copies(
@@ -46,8 +46,12 @@ def list_remaining_copies(
             name for name, remote in manifest.sync.items() if remote["store"] != "team" or not manifest.reads_team
         ]
         found += [f"the remote {name}, if it was synced" for name in remotes]
-    made = find_last_backup(session.store)
-    return [*found, "older backups" + (f" (the last one was made on {made:%Y-%m-%d})" if made else " of this computer")]
+    last_backup = find_last_backup(session.store)
+    return [
+        *found,
+        "older backups"
+        + (f" (the last one was made on {last_backup:%Y-%m-%d})" if last_backup else " of this computer"),
+    ]
 
 
 def _find_in_entries(
@@ -55,14 +59,14 @@ def _find_in_entries(
 ) -> Iterator[str]:
     operations = session.operations.locked().internally("searched for copies")
     operations.interactive = False
-    own = {*(plan.ref for plan in plans), *(each.ref for each in others)}
+    excluded = {*(plan.ref for plan in plans), *(each.ref for each in others)}
     for service in sorted({info.service for info in session.run(session.operations.list())}):
         with suppress(FactoryWagerError):  # a keychain item that another program owns
             for name, value in session.run(operations.get_readable(service)).items():
                 ref = Ref(service, name)
                 with value.lease() as view:
-                    held = b"" if ref in own else bytes(view)
-                for label in _list_contained(session, plans, held):
+                    contents = b"" if ref in excluded else bytes(view)
+                for label in _list_contained(session, plans, contents):
                     yield f"the secret {label_secret(session, ref)} contains {label}"
 
 
@@ -75,5 +79,5 @@ def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> 
                 yield f"the file {path} contains {label}"
 
 
-def _list_contained(session: Session, plans: Sequence[ProtectionPlan], held: bytes) -> list[str]:
-    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], held)]
+def _list_contained(session: Session, plans: Sequence[ProtectionPlan], contents: bytes) -> list[str]:
+    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], contents)]

@@ -75,15 +75,15 @@ def create_key(
     """Store a new key with a new recovery sheet, after checking that each unlock option works."""
     key, (sheet_key, (sheet,)) = PrivateKey(os.urandom(32)), new_sheets(1, 1)
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
-    ways = [
+    unlock_options = [
         *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
         UnlockOption.create(SHEET, key, sheet_key.public),
     ]
-    ways += [_wrap_key(session, key, path) for path in key_files]
-    record = KeyRecord.create(key, ways, retired, find_pinentry())
+    unlock_options += [_wrap_key(session, key, path) for path in key_files]
+    record = KeyRecord.create(key, unlock_options, retired, find_pinentry())
     checked = KeyRecord.decode(record.ref.name, record.encode())
-    for way in checked.ways[: len(passphrases) + 1]:
-        checked.list_keys(checked.unlock(way, [sheet_key, *passphrases]))
+    for option in checked.ways[: len(passphrases) + 1]:
+        checked.list_keys(checked.unlock(option, [sheet_key, *passphrases]))
     lines = [
         f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
         "Write down these twenty words and keep them off this computer. They are not shown again.",
@@ -100,7 +100,9 @@ def create_key(
 
 def add_key_files(session: Session, record: KeyRecord, key: PrivateKey, paths: Sequence[str]) -> None:
     added = [_wrap_key(session, key, path) for path in paths]
-    kept = [way for way in record.ways if way.details.get("path") not in {each.details["path"] for each in added}]
+    kept = [
+        option for option in record.ways if option.details.get("path") not in {each.details["path"] for each in added}
+    ]
     _store_record(session, record._replace(ways=[*kept, *added], pinentry=record.pinentry or find_pinentry()))
 
 
@@ -122,10 +124,10 @@ def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> Pri
 
 
 def _open_with_sheet(record: KeyRecord, keys: Sequence[PrivateKey]) -> PrivateKey:
-    for way in record.ways:
+    for option in record.ways:
         try:
-            if way.kind != PASSPHRASE:
-                return record.unlock(way, keys)
+            if option.kind != PASSPHRASE:
+                return record.unlock(option, keys)
         except AuthenticationError:
             continue
     raise AuthenticationError(
@@ -153,9 +155,11 @@ def _ask_new_passphrase(session: Session, path: str | None) -> Passphrase:
 
 
 def _wrap_key(session: Session, key: PrivateKey, path: str) -> UnlockOption:
-    with UserPrompter("", allowed=session.interactive, pinentry=find_pinentry()) as person:
-        made = wrap_to_key_file(f"{key}\n".encode(), path, person, session.output.warning)
-    return UnlockOption(PLUGIN if made.plugin else IDENTITY, made.wrapped, {"path": made.path, "plugin": made.plugin})
+    with UserPrompter("", allowed=session.interactive, pinentry=find_pinentry()) as prompter:
+        key_file = wrap_to_key_file(f"{key}\n".encode(), path, prompter, session.output.warning)
+    return UnlockOption(
+        PLUGIN if key_file.plugin else IDENTITY, key_file.wrapped, {"path": key_file.path, "plugin": key_file.plugin}
+    )
 
 
 def _store_record(session: Session, record: KeyRecord) -> None:

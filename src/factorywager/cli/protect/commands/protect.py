@@ -139,19 +139,19 @@ def _protect(
     session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
 ) -> Result[Protection]:
     plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
-    records, stand_in = load_records(session), PrivateKey(os.urandom(32)).public
-    fitting = []
+    records, dummy_key = load_records(session), PrivateKey(os.urandom(32)).public
+    to_encrypt = []
     for ref, value, *_ in plans:
         if is_protected(value):
             records.find(Envelope.parse(value).key_id)
         else:
-            fitting.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(stand_in, ref, value)))
+            to_encrypt.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(dummy_key, ref, value)))
     hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
-    session.run(require_fit(session.operations, fitting, lambda *_: hint))
+    session.run(require_fit(session.operations, to_encrypt, lambda *_: hint))
     _prepare_key(session, options, records)
     changed = [plan for plan in plans if plan.readable]
-    unreached = list_remaining_copies(session, changed, others)
-    left = [describe_place(each) for each in others if not each.is_protected]
+    remaining_copies = list_remaining_copies(session, changed, others)
+    unprotected = [describe_place(each) for each in others if not each.is_protected]
     if losses := _describe_losses(plans):
         session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
     if not options.dry_run:
@@ -168,16 +168,16 @@ def _protect(
         labels = _list_labels(session, [plan.ref for plan in changed])
         name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
         notes.append(f"{options.tense('protected', 'protect').capitalize()} {labels}{deleted}.")
-        notes += [f"Not removed: {each}" for each in unreached]
+        notes += [f"Not removed: {each}" for each in remaining_copies]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")
-    notes += [f"Not protected: {each}" for each in left]
+    notes += [f"Not protected: {each}" for each in unprotected]
     for plan in changed:
         if plan.is_leaked:
             label = label_secret(session, plan.ref)
             session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
     action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
     return Result(
-        lambda: _describe(session, options, action, secrets, [*unreached, *left]),
+        lambda: _describe(session, options, action, secrets, [*remaining_copies, *unprotected]),
         note=notes,
         status=_choose_status(others),
     )
@@ -217,7 +217,7 @@ def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
         runs = {each for plan in plans for each in plan.runs.get(kind.name, ())}
         counts.append((len(runs), "the undo data of ", kind.one))
     counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
-    text = " and ".join(before + format_count(count, noun) for count, before, noun in counts if count)
+    text = " and ".join(prefix + format_count(count, noun) for count, prefix, noun in counts if count)
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
 
 
@@ -272,7 +272,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             value.wipe()
     count = format_count(len(refs), "protected secret")
     notes = [f"{options.tense('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
-    added = {way.details["path"] for old in records.active for way in old.ways if "path" in way.details}
+    added = {option.details["path"] for old in records.active for option in old.ways if "path" in option.details}
     for path in sorted(added - set(map(os.path.abspath, options.add_key))):
         notes.append(f"{options.tense('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
     secrets = [_describe_secret(ref, changed=True) for ref in refs]
@@ -284,7 +284,7 @@ def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
 
 
 def _describe_secret(ref: Ref, changed: bool, plan: ProtectionPlan | None = None) -> ProtectedSecret:
-    versions, runs = (0, {}) if plan is None else (plan.versions, {room: len(ids) for room, ids in plan.runs.items()})
+    versions, runs = (0, {}) if plan is None else (plan.versions, {kind: len(ids) for kind, ids in plan.runs.items()})
     return {"service": ref.service, "name": ref.name, "changed": changed, "versions": versions, "runs": runs}
 
 
@@ -295,12 +295,12 @@ def _describe(
     secrets: list[ProtectedSecret],
     unreached: Sequence[str] = (),
 ) -> Protection:
-    ways = [way for record in load_records(session).active for way in record.ways]
+    unlock_options = [option for record in load_records(session).active for option in record.ways]
     return {
         "action": action,
         "store": session.store,
         "secrets": secrets,
-        "methods": [{"kind": way.kind, "path": way.details.get("path")} for way in ways],
+        "methods": [{"kind": option.kind, "path": option.details.get("path")} for option in unlock_options],
         "unreached": list(unreached),
         "dry_run": options.dry_run,
     }

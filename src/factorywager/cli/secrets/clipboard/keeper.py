@@ -115,9 +115,9 @@ class LatestCopyMarker:
 
     def __init__(self, kind: str, environment: Mapping[str, str]) -> None:
         self._own = os.urandom(16).hex().encode()
-        place = " ".join([kind, *(environment.get(name, "") for name in _CLIPBOARD_VARIABLES)])
+        clipboard_id = " ".join([kind, *(environment.get(name, "") for name in _CLIPBOARD_VARIABLES)])
         state = state_directory(environment)
-        self._path = state and os.path.join(state, "clipboard", f"{crc32(place.encode(errors='replace')):08x}")
+        self._path = state and os.path.join(state, "clipboard", f"{crc32(clipboard_id.encode(errors='replace')):08x}")
 
     def take(self) -> None:
         """Tell the process of an earlier copy to end."""
@@ -174,8 +174,8 @@ def _wait_and_clear(
 ) -> None:
     """Wait until the time is over, then empty the clipboard; with 0 seconds, only serve it."""
     end = _now() + seconds if seconds else math.inf
-    while (seconds or clipboard.serves) and (left := end - _now()) > 0:
-        reachable = clipboard.wait(min(left, _POLL_INTERVAL))
+    while (seconds or clipboard.serves) and (remaining := end - _now()) > 0:
+        reachable = clipboard.wait(min(remaining, _POLL_INTERVAL))
         if not marker.is_ours():
             return  # a later copy: its process empties the clipboard
         if not reachable:

@@ -94,7 +94,7 @@ class ProgramClipboard:
 
     def holds(self, fingerprint: ValueFingerprint) -> bool:
         try:
-            run = RunProcess(self._command(self._lines.paste), Deadline(_TIMEOUT), longest=_MAX_READ_SIZE)
+            run = RunProcess(self._command(self._lines.paste), Deadline(_TIMEOUT), max_output=_MAX_READ_SIZE)
             return fingerprint.matches(run.perform().output)
         except FactoryWagerError:  # the display is gone, or something else than a text is there
             return False
@@ -102,10 +102,10 @@ class ProgramClipboard:
     def empty(self) -> None:
         self._run(self._lines.empty or self._lines.copy, memoryview(b""))
 
-    def _run(self, line: Sequence[str], given: memoryview) -> None:
-        status = run_with_input(self._command(line), given, Deadline(_TIMEOUT))
+    def _run(self, argv: Sequence[str], given: memoryview) -> None:
+        status = run_with_input(self._command(argv), given, Deadline(_TIMEOUT))
         if status:
-            raise PlatformError(f"cannot access the clipboard: {line[0]} exited with status {status}")
+            raise PlatformError(f"cannot access the clipboard: {argv[0]} exited with status {status}")
 
-    def _command(self, line: Sequence[str]) -> Command:
-        return Command([find_program(line[0], self._environment), *line[1:]], self._environment)
+    def _command(self, argv: Sequence[str]) -> Command:
+        return Command([find_program(argv[0], self._environment), *argv[1:]], self._environment)

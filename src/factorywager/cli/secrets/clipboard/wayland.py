@@ -165,8 +165,8 @@ class WaylandClipboard:
 
     # --- messages -----------------------------------------------------------------------------
 
-    def _request(self, to: int, number: int, arguments: bytes, descriptor: int | None = None) -> None:
-        message = struct.pack("=II", to, (8 + len(arguments)) << 16 | number) + arguments
+    def _request(self, object_id: int, opcode: int, arguments: bytes, descriptor: int | None = None) -> None:
+        message = struct.pack("=II", object_id, (8 + len(arguments)) << 16 | opcode) + arguments
         if descriptor is None:
             self._socket.sendall(message)
         else:
@@ -181,8 +181,8 @@ class WaylandClipboard:
             raise OSError(None, "the compositor closed the connection")
         self._received += data
         self._descriptors += descriptors
-        for sender, number, arguments in self._messages():
-            self._handle_event(sender, number, arguments)
+        for sender, opcode, arguments in self._messages():
+            self._handle_event(sender, opcode, arguments)
 
     def _messages(self) -> Iterator[tuple[int, int, bytes]]:
         while len(self._received) >= 8:
@@ -195,17 +195,17 @@ class WaylandClipboard:
             arguments, self._received = self._received[8:size], self._received[size:]
             yield sender, head & 0xFFFF, arguments
 
-    def _handle_event(self, sender: int, number: int, arguments: bytes) -> None:
-        if sender == _DISPLAY and number == 0:
+    def _handle_event(self, sender: int, opcode: int, arguments: bytes) -> None:
+        if sender == _DISPLAY and opcode == 0:
             raise OSError(None, "the compositor reported an error")
         first = struct.unpack_from("=I", arguments)[0] if arguments else _NULL_OBJECT
-        if sender == self._registry and number == 0:
+        if sender == self._registry and opcode == 0:
             self._globals.setdefault(_decode_string(arguments[4:]), first)
         elif sender == self._pending_callback:
             self._pending_callback = _NULL_OBJECT
-        elif sender == self._device and number == 0:  # something will be offered
+        elif sender == self._device and opcode == 0:  # something will be offered
             self._types[first] = set()
-        elif sender == self._device and number == 1:  # it is on the clipboard now
+        elif sender == self._device and opcode == 1:  # it is on the clipboard now
             for old in self._types.keys() - {first}:
                 self._request(old, 1, b"")
             self._selection = first
@@ -213,7 +213,7 @@ class WaylandClipboard:
         elif sender in self._types:
             self._types[sender].add(_decode_string(arguments))
         elif sender == self._source and self._source:
-            if number == 0:
+            if opcode == 0:
                 self._serve(_decode_string(arguments), self._descriptors.pop(0))
             else:  # another program has copied something
                 self._forget()
@@ -241,18 +241,22 @@ class WaylandClipboard:
         """The text that another program has copied."""
         from ....system.files.descriptor import wait_readable
 
-        ours, theirs = os.pipe()
+        read_end, write_end = os.pipe()
         try:
             try:
-                self._request(self._selection, 0, _encode_string(kind), theirs)
+                self._request(self._selection, 0, _encode_string(kind), write_end)
             finally:
-                os.close(theirs)
+                os.close(write_end)
             deadline, found = Deadline(_TIMEOUT), b""
-            while len(found) < _MAX_READ_SIZE and wait_readable([ours], deadline) and (chunk := os.read(ours, 1 << 16)):
+            while (
+                len(found) < _MAX_READ_SIZE
+                and wait_readable([read_end], deadline)
+                and (chunk := os.read(read_end, 1 << 16))
+            ):
                 found += chunk
             return found
         finally:
-            os.close(ours)
+            os.close(read_end)
 
     def _forget(self) -> None:
         if self._value is not None:

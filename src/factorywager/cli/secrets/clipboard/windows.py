@@ -83,11 +83,11 @@ class WindowsClipboard:
 
     def _set(self, kind: int, data: bytes) -> None:
         memory = self._kernel.GlobalAlloc(_MOVEABLE, len(data))
-        place = memory and self._kernel.GlobalLock(memory)
-        if place:
-            ctypes.memmove(place, data, len(data))
+        pointer = memory and self._kernel.GlobalLock(memory)
+        if pointer:
+            ctypes.memmove(pointer, data, len(data))
             self._kernel.GlobalUnlock(memory)
-        if not (place and self._user.SetClipboardData(kind, memory)):  # which owns the memory from then on
+        if not (pointer and self._user.SetClipboardData(kind, memory)):  # which owns the memory from then on
             raise PlatformError("the clipboard rejected the value")
 
 

@@ -38,14 +38,14 @@ def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOpt
     """
     seconds = _DEFAULT_CLEAR_DELAY if options.clear is None else options.clear
     try:
-        done = copy_to_clipboard(value, seconds)
+        outcome = copy_to_clipboard(value, seconds)
     finally:
         value.wipe()
 
     def document() -> Copied:
         return {"service": ref.service, "name": ref.name, "store": session.store, "cleared": seconds or None}
 
-    return Result(document, note=f"{what}{label_secret(session, ref)} was {done}")
+    return Result(document, note=f"{what}{label_secret(session, ref)} was {outcome}")
 
 
 def copy_to_clipboard(value: Secret, seconds: int) -> str:
@@ -70,8 +70,8 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
     command = Command(python_argv("-S", "-c", _CODE, kind, str(seconds), IMPORT_PATH), os.environ)
     try:
         with value.bytes as view:
-            given = len(view).to_bytes(8, "big")
-            answer = start_detached(command, [given, view], _COPY_TIMEOUT, terminal)
+            length_prefix = len(view).to_bytes(8, "big")
+            answer = start_detached(command, [length_prefix, view], _COPY_TIMEOUT, terminal)
     finally:
         if terminal is not None:
             os.close(terminal)
@@ -79,15 +79,15 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
         message, _, hint = answer.decode(errors="replace").partition("\n")
         raise PlatformError(message or "the clipboard helper process failed", hint=hint or None)
     if kind == "terminal":
-        then = "it will not be cleared"
+        clearing = "it will not be cleared"
         if seconds:
-            then = (
+            clearing = (
                 f"the clipboard will be cleared in {seconds} seconds, even if you copy something else, unless you "
                 f"log out first"
             )
-        return f"sent to your terminal's clipboard (OSC 52, which some terminals ignore); {then}"
-    then = f"which will be cleared in {seconds} seconds" if seconds else "which will not be cleared"
-    return f"copied to the clipboard, {then}"
+        return f"sent to your terminal's clipboard (OSC 52, which some terminals ignore); {clearing}"
+    clearing = f"which will be cleared in {seconds} seconds" if seconds else "which will not be cleared"
+    return f"copied to the clipboard, {clearing}"
 
 
 # --- the choice ---------------------------------------------------------------------------------
@@ -104,15 +104,15 @@ def choose_clipboard(environment: Mapping[str, str]) -> str:
     """
     if os.name == "nt":
         return "windows"
-    places = {place.name for place in detect_host_environments()}
+    hosts = {host.name for host in detect_host_environments()}
     has_display = environment.get("DISPLAY") or environment.get("WAYLAND_DISPLAY")
-    if "SSH" in places and not has_display:
+    if "SSH" in hosts and not has_display:
         found = None
     elif sys.platform == "darwin":
         found = "macos"
     else:
-        found = _find_desktop_clipboard(environment, in_wsl="WSL" in places)
-    if found is None and ("SSH" in places or not has_display) and _has_terminal(environment):
+        found = _find_desktop_clipboard(environment, in_wsl="WSL" in hosts)
+    if found is None and ("SSH" in hosts or not has_display) and _has_terminal(environment):
         found = "terminal"
     if found is not None:
         return found

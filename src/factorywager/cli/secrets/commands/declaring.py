@@ -44,15 +44,15 @@ class PendingDeclaration(NamedTuple):
         if name.startswith("fw://") or manifest is None or find_named_declaration(session, name) is not None:
             return None
         variable = name if is_typed_as_variable(name) else variable_for_name(ref.service, ref.name)
-        wanted = is_typed_as_variable(name)
-        if not (wanted or is_variable(variable)) or ref.service not in manifest.services:
+        should_declare = is_typed_as_variable(name)
+        if not (should_declare or is_variable(variable)) or ref.service not in manifest.services:
             return None
         if session.at_terminal and not session.dry_run:
             question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
-            wanted = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
-            if not wanted:
+            should_declare = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
+            if not should_declare:
                 return None
-        root = current.project(session).root if wanted else None
+        root = current.project(session).root if should_declare else None
         return cls(
             variable,
             root,
@@ -77,11 +77,11 @@ class PendingDeclaration(NamedTuple):
         return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.display_path}"
 
 
-def advise_sharing(session: Session, declaring: PendingDeclaration) -> list[str]:
+def advise_sharing(session: Session, pending: PendingDeclaration) -> list[str]:
     """In a team project, the note that a new variable has a value only on this machine."""
-    if declaring.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
+    if pending.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
         return []
     return [
         f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw copy "
-        f"{declaring.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
+        f"{pending.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
     ]

@@ -53,11 +53,11 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     ref = resolve_for_changing(session, options.name)
     is_project = is_project_service(session, ref.service)
-    undeclaring = None
+    removal = None
     if is_project or options.undeclare:
         from .undeclaring import offer_declaration_removal, plan_declaration_removal
 
-        undeclaring = plan_declaration_removal(session, options.name) if options.undeclare else None
+        removal = plan_declaration_removal(session, options.name) if options.undeclare else None
     warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
@@ -69,8 +69,8 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         from ..remaining_values import warn_if_value_remains
 
         warn_if_value_remains(session, options.name, ref)
-    if is_project and undeclaring is None:
-        undeclaring = offer_declaration_removal(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+    if is_project and removal is None:
+        removal = offer_declaration_removal(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
     result: Result[Deleted | DeletedService] = Result(
         lambda: {
             "service": ref.service,
@@ -83,9 +83,9 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         if deleted
         else f"{label} is not in {describe_store(session.store)}; nothing to delete",
     )
-    if undeclaring is not None:
+    if removal is not None:
         try:
-            result.notes = (*result.notes, *undeclaring.apply(session))
+            result.notes = (*result.notes, *removal.apply(session))
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
     return result

@@ -124,10 +124,10 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         return "deleted"
     after = require_storable(after)
     warn_if_invalid(session, ref, after)
-    now = session.run(operations.get(ref))
-    if now is None and session.unlocker.keys:  # it was protected, and has been deleted
+    current_value = session.run(operations.get(ref))
+    if current_value is None and session.unlocker.keys:  # it was protected, and has been deleted
         operations = operations.protecting()
-    if now != before:
+    if current_value != before:
         if not (session.at_terminal or options.yes):
             raise operations.error(
                 ConflictError, "another process changed the secret while you were editing; your edit was not saved", ref

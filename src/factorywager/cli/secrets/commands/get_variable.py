@@ -25,19 +25,19 @@ def find_in_project(session: Session, name: str, version: int | None) -> ReadVal
     """The value that a name means in the current project; see `get.find_value`."""
     declaration, missing = naming.find_named_declaration(session, name), None
     try:
-        own = naming.find_entry(session, name)
+        entry_ref = naming.find_entry(session, name)
     except AccessDeniedError:
         if session.store != FORWARDED or version is not None or declaration is None or declaration.delivery == "never":
             raise
-        own = None  # the entry is held back if the value came from elsewhere, such as the team file
+        entry_ref = None  # the entry is held back if the value came from elsewhere, such as the team file
     if version is None and declaration is not None and declaration.delivery != "never":
         try:
-            if own is None or not _is_delivered_as_stored(session, name, declaration, own):
-                return _deliver(session, current.resolver(session), declaration, own)
+            if entry_ref is None or not _is_delivered_as_stored(session, name, declaration, entry_ref):
+                return _deliver(session, current.resolver(session), declaration, entry_ref)
         except NotFoundError as error:
             missing = error
-    if own is not None:
-        return read_entry(session, Reference(own), version)
+    if entry_ref is not None:
+        return read_entry(session, Reference(entry_ref), version)
     if version is None and declaration is None and (found := _find_undeclared(session, name)) is not None:
         return found
     if (shared := naming.find_shared(session, name)) is not None:
@@ -45,7 +45,7 @@ def find_in_project(session: Session, name: str, version: int | None) -> ReadVal
     raise missing or session.operations.missing(session.ref(name))
 
 
-def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, own: Ref) -> bool:
+def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, entry_ref: Ref) -> bool:
     """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
     manifest = current.project(session).manifest
     if not declaration.table.keys().isdisjoint(("line", "field", "encoding", "expand")):
@@ -53,15 +53,15 @@ def _is_delivered_as_stored(session: Session, name: str, declaration: Declaratio
     if session.options.store is not None and session.store != FORWARDED:
         return True
     kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
-    is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, own.name)
+    is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, entry_ref.name)
     return is_first and session.store != FORWARDED
 
 
-def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own: Ref | None = None) -> ReadValue:
+def _deliver(session: Session, resolver: Resolver, declaration: Declaration, entry_ref: Ref | None = None) -> ReadValue:
     """A variable's value, from wherever `run` would take it.
 
     Args:
-        own: its entry, which is printed in place of the caller's variable, and if `run` would reject its value.
+        entry_ref: its entry, which is printed in place of the caller's variable, and if `run` would reject its value.
 
     Raises:
         NotFoundError: it has no value.
@@ -69,15 +69,17 @@ def _deliver(session: Session, resolver: Resolver, declaration: Declaration, own
     outcomes = session.run(resolver.resolve_all([declaration.variable]))
     outcome = outcomes[declaration.variable]
     is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
-    if own is not None and (is_callers or outcome.status == "invalid"):
-        return read_entry(session, Reference(own))
+    if entry_ref is not None and (is_callers or outcome.status == "invalid"):
+        return read_entry(session, Reference(entry_ref))
     resolver.require(outcomes)
     if outcome.value is None:
         raise NotFoundError(
             f"the optional variable {declaration.variable} is not set",
             hint=f"run `fw set {declaration.variable}{session.profile_option}` to store a value",
         )
-    return ReadValue(own or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or "")
+    return ReadValue(
+        entry_ref or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or ""
+    )
 
 
 def _find_undeclared(session: Session, name: str) -> ReadValue | None:

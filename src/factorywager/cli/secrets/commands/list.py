@@ -107,16 +107,16 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None]
     )
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
-    like = f" matching {options.pattern}" if options.pattern else ""
-    whose = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
-    notes = [] if rows else [f"no secrets{like} in {whose} (store: {session.store})"]
+    matching = f" matching {options.pattern}" if options.pattern else ""
+    scope = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
+    notes = [] if rows else [f"no secrets{matching} in {scope} (store: {session.store})"]
     if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
         from ..not_found_hints import find_legacy_service, format_service_hint, list_foreign_entries, list_quietly
 
-        if (own := find_legacy_service(session)) is not None:
-            notes.append(format_service_hint(own))
+        if (legacy_service := find_legacy_service(session)) is not None:
+            notes.append(format_service_hint(legacy_service))
         elif not options.all_writers and list_foreign_entries(session):
             notes.append(
                 "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
@@ -190,12 +190,12 @@ def _read_place(session: Session, inventory: Inventory, place: ValueLocation) ->
 
 def _list_other_profiles(inventory: Inventory) -> list[str]:
     """The other profiles and apps that have values of their own."""
-    here = inventory.resolvers[0].project.directory
+    directory = inventory.resolvers[0].project.directory
     others = (place.resolver for place in inventory.places if not place.is_selected and place.ref is not None)
     return list(
         dict.fromkeys(
             f"the profile {each.manifest.profiles[-1]}"
-            if each.project.directory == here
+            if each.project.directory == directory
             else os.path.relpath(each.project.directory)
             for each in others
         )
@@ -206,9 +206,9 @@ def _list_rows(session: Session, options: Options, services: Sequence[str | None
     """The entries of these services; one whose name an earlier service has is hidden by that one, as for `get`."""
     infos: list[Info] = []
     for service in services:
-        there = {info.name for info in infos}
+        seen = {info.name for info in infos}
         found = session.run(session.operations.list(service))
-        infos += [info for info in found if _matches_pattern(session, info, options) and info.name not in there]
+        infos += [info for info in found if _matches_pattern(session, info, options) and info.name not in seen]
     rows = _read_rows(session, infos) if options.show else [_Row(info, None) for info in infos]
     if options.all_writers:
         operations = session.operations

@@ -41,13 +41,13 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
             f"{label_secret(session, ref)} is too short for a setup key; if it is a password, this code is meaningless"
         )
     now = time.time()
-    code, left = codes.at(now), codes.period - int(now) % codes.period
+    code, seconds_left = codes.at(now), codes.period - int(now) % codes.period
     if options.copies:
         from .copying import copy_secret
 
         return copy_secret(session, ref, Secret(code), options, "the one-time code for ")
     return Result(
-        lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": left},
+        lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": seconds_left},
         text=code,
-        note=f"valid for {left} seconds" if os.isatty(2) else (),
+        note=f"valid for {seconds_left} seconds" if os.isatty(2) else (),
     )

@@ -89,13 +89,13 @@ def relocate_secret(
         )
         kept, lost = session.run(fit_to_store(source_entry, new.operations))
         runs = _describe_affected_runs(session, old, new) if removes else []
-        exposed = _plan_target(session, new) if source_entry.is_protected else None
-        _confirm_losses(session, options, new, source_entry, lost if removes else [], exposed)
+        protection_plan = _plan_target(session, new) if source_entry.is_protected else None
+        _confirm_losses(session, options, new, source_entry, lost if removes else [], protection_plan)
         if options.dry_run:
             _dry_run(session, old, new, source_entry, removes=removes)
         else:
             if source_entry.is_protected:
-                _prepare_target(session, old, new, exposed)
+                _prepare_target(session, old, new, protection_plan)
             session.run(write_entry_copy(kept, new))
             session.run(copy_leak_records(old, new))
             if removes:
@@ -196,12 +196,14 @@ def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
     return plan if plan.readable else None
 
 
-def _prepare_target(session: Session, old: EntryLocation, new: EntryLocation, exposed: ProtectionPlan | None) -> None:
+def _prepare_target(
+    session: Session, old: EntryLocation, new: EntryLocation, protection_plan: ProtectionPlan | None
+) -> None:
     from ..protecting import protect_entry
 
     session.run(copy_protection_key(old, new))
-    if exposed is not None:
-        session.run(protect_entry(new.operations, exposed))
+    if protection_plan is not None:
+        session.run(protect_entry(new.operations, protection_plan))
 
 
 def _describe_affected_runs(session: Session, old: EntryLocation, new: EntryLocation) -> Sequence[str]:
@@ -226,16 +228,16 @@ def _confirm_losses(
     new: EntryLocation,
     source_entry: SourceEntry,
     lost: Sequence[str],
-    exposed: ProtectionPlan | None,
+    protection_plan: ProtectionPlan | None,
 ) -> None:
     """Ask before anything is lost: the target's value, or data that cannot be moved and is deleted with the source."""
-    present = session.run((new.operations if source_entry.is_protected else new.operations.stored()).get(new.ref))
+    existing = session.run((new.operations if source_entry.is_protected else new.operations.stored()).get(new.ref))
     reasons = []
-    if present is not None:
-        if present != source_entry.value:
+    if existing is not None:
+        if existing != source_entry.value:
             reasons.append(f"{escape_text(str(new))} already has a different value")
-        present.wipe()
-    if exposed is not None and (exposed.versions or exposed.runs):
+        existing.wipe()
+    if protection_plan is not None and (protection_plan.versions or protection_plan.runs):
         reasons.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
     if lost and any(is_protected(each.value) for each in source_entry.former):
         reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
@@ -275,17 +277,17 @@ def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLo
     for declaration in list_declarations(session, old.ref):
         if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_same_store:
             continue
-        places = manifest.services_of(declaration.variable)
-        near = new.ref.service in places and is_same_store
-        key = f'name = "{new.ref.name}"' if near else f'from = "{reference}"'
+        services = manifest.services_of(declaration.variable)
+        is_searched = new.ref.service in services and is_same_store
+        key = f'name = "{new.ref.name}"' if is_searched else f'from = "{reference}"'
         variable = declaration.variable
         advice = f"add {key} to its declaration"
         renamed = new.ref.name.upper().replace("-", "_")
         is_free = is_variable(renamed) and entry_name(renamed) == new.ref.name and renamed not in manifest.declarations
-        if near and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.table:
+        if is_searched and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.table:
             advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
         session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
 
 
-def _describe_location(place: EntryLocation) -> EntryPlace:
-    return {"service": place.ref.service, "name": place.ref.name, "store": place.operations.name}
+def _describe_location(location: EntryLocation) -> EntryPlace:
+    return {"service": location.ref.service, "name": location.ref.name, "store": location.operations.name}

@@ -76,10 +76,10 @@ def run(session: Session, options: Options) -> Result[Stored]:
 
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else read_value(session, options.value, ref)
-    declaring = PendingDeclaration.plan(session, options.name, ref)
+    pending = PendingDeclaration.plan(session, options.name, ref)
     result = _store_or_generate(session, options, ref, value)
-    if declaring is not None:
-        result.notes = (*result.notes, declaring.apply(dry_run=options.dry_run), *advise_sharing(session, declaring))
+    if pending is not None:
+        result.notes = (*result.notes, pending.apply(dry_run=options.dry_run), *advise_sharing(session, pending))
     return result
 
 

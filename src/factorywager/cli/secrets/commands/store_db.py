@@ -62,10 +62,10 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
 
 
 def run(session: Session, options: Options) -> Result[StoredMany]:
-    given = _read_credentials(session, options)
+    credentials = _read_credentials(session, options)
     service = choose_service_to_write(session, DATABASE_NAMES)
-    session.confirm_replacing({Ref(service, key): value for key, value in given.values().items()})
-    session.run(database.store(session.operations, service, given))
+    session.confirm_replacing({Ref(service, key): value for key, value in credentials.values().items()})
+    session.run(database.store(session.operations, service, credentials))
     names = list(standard_names.DATABASE)
     return Result(
         lambda: {

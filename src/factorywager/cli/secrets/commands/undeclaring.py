@@ -93,10 +93,10 @@ def offer_declaration_removal(session: Session, ref: Ref, *, may_ask: bool) -> D
     return None
 
 
-def _read_table(text: str, below: Sequence[str]) -> Any:
+def _read_table(text: str, table_path: Sequence[str]) -> Any:
     import tomllib
 
     table: Any = tomllib.loads(text.replace("\r\n", "\n"))
-    for name in below:
+    for name in table_path:
         table = table.get(name, {})
     return table

@@ -44,7 +44,7 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
         if current.project(session).manifest.reads_team:
             return
         was_allowed = Trust().is_allowed(current.project(session))
-        changed = connect_team_file(os.path.realpath(os.curdir), rehearse=options.dry_run)
+        changed = connect_team_file(os.path.realpath(os.curdir), dry_run=options.dry_run)
         if was_allowed and not options.dry_run:  # these lines are its user's own
             Trust().allow(current.load_project(session, session.settings.profiles))
     except NotFoundError:

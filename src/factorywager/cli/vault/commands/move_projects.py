@@ -42,9 +42,11 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
             )
         move = ProjectMove(store, operations, to_vault=not options.undo)
         services, counts = _plan_move(session, store, options)
-        where = "the vault back to the keyring" if options.undo else "the keyring to the sealed vault"
-        what = format_count(sum(counts[each] for each in services if not move.is_switched(each)), "project secret")
-        session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {what} from {where}.")
+        direction = "the vault back to the keyring" if options.undo else "the keyring to the sealed vault"
+        count_text = format_count(
+            sum(counts[each] for each in services if not move.is_switched(each)), "project secret"
+        )
+        session.output.note(f"{'Would move' if options.dry_run else 'Moving'} {count_text} from {direction}.")
         for service in services:
             verb = "old copies of " if move.is_switched(service) else ""
             session.output.note(f"  {escape_text(service)}: {verb}{format_count(counts[service], 'secret')}")
@@ -68,14 +70,14 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
                 session.output.warning(f"an old copy of {ref} was not deleted and is no longer used; {advice}")
         if options.undo:
             _forget_services(store)
-        done = session.run(vault.status())
-    notes = [f"Moved {what}."]
+        final_status = session.run(vault.status())
+    notes = [f"Moved {count_text}."]
     if not options.undo:
         notes = [
-            f"Moved {what}. New projects will use the vault too. Restart programs that use the library.",
+            f"Moved {count_text}. New projects will use the vault too. Restart programs that use the library.",
             "Undo: fw vault init --move-projects --undo",
         ]
-    return Result(lambda: build_status_document(done), note=notes)
+    return Result(lambda: build_status_document(final_status), note=notes)
 
 
 def _check_store(session: Session, options: Options) -> None:

@@ -44,12 +44,12 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     ask = _new_passphrase(session, options)
     with make_step_progress(session.output) as progress:
         status = session.run(current.vault(session).rekey(mode, ask, options.new_key_file, progress=progress))
-    into = mode or status.mode
-    for line in _list_outdated_settings(session, options, into):
+    new_mode = mode or status.mode
+    for line in _list_outdated_settings(session, options, new_mode):
         session.output.warning(line)
     return make_status_result(
         status,
-        f"{options.tense('rekeyed', 'rekey')} the vault in {status.path} (key mode: {into}); earlier copies of the "
+        f"{options.tense('rekeyed', 'rekey')} the vault in {status.path} (key mode: {new_mode}); earlier copies of the "
         f"vault still need the old key",
     )
 
@@ -82,7 +82,7 @@ def _list_outdated_settings(session: Session, options: Options, mode: Mode | Non
     """Warnings about settings that no longer fit the vault."""
     settings = session.settings
     lines = []
-    for variable, setting, new, its in (
+    for variable, setting, new, setting_mode in (
         (VAULT_KEY_FILE.variable, settings.vault_key_file, options.new_key_file, Mode.KEY_FILE),
         (
             VAULT_PASSPHRASE_FILE.variable,
@@ -91,7 +91,7 @@ def _list_outdated_settings(session: Session, options: Options, mode: Mode | Non
             Mode.PASSPHRASE,
         ),
     ):
-        if setting and mode is not its:
+        if setting and mode is not setting_mode:
             lines.append(f"unset {variable}: it is not used in {mode} mode")
         elif setting and new and os.path.realpath(setting) != os.path.realpath(new):
             lines.append(f"set {variable} to {escape_text(os.path.realpath(new))}: it still points to the old file")

@@ -33,67 +33,68 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[VaultRepair]:
-    vault, saved = current.vault(session), RepairResult(0)
+    vault, result = current.vault(session), RepairResult(0)
     # a user of the system keyring may have records but no vault
-    is_there = has_vault(default_home()) or not list_record_directories()
-    if is_there:
+    repairs_vault = has_vault(default_home()) or not list_record_directories()
+    if repairs_vault:
         with make_step_progress(session.output) as progress:
-            saved = session.run(vault.repair(start_anew=options.start_anew, progress=progress))
+            result = session.run(vault.repair(start_anew=options.start_anew, progress=progress))
     records = session.run(
         repairing.repair(
             current.operations(session), session.settings, session.providers, start_anew=options.start_anew
         )
     )
-    lines = [*_describe_lost_entries(saved), *(line for each in records for line in _describe_lost_records(each))]
+    lines = [*_describe_lost_entries(result), *(line for each in records for line in _describe_lost_records(each))]
     failure = None
     if lines:
         hint = "run `fw vault restore FILE` to restore it from a backup, or recover it from a team file or a remote"
         if any(each.failure for each in records) and not options.start_anew:
             hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
-    entries = format_count(saved.entries, "secret")
+    entries = format_count(result.entries, "secret")
     answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
-    if not is_there:
+    if not repairs_vault:
         answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
-    if saved.aside:
-        answer += f"; the damaged files were moved to {saved.aside}"
+    if result.aside:
+        answer += f"; the damaged files were moved to {result.aside}"
     return Result(
-        lambda: _document(saved, records, dry_run=options.dry_run),
+        lambda: _document(result, records, dry_run=options.dry_run),
         answer=answer,
         text="\n".join(lines) if lines else None,
         failure=failure,
     )
 
 
-def _describe_lost_entries(saved: RepairResult) -> list[str]:
+def _describe_lost_entries(result: RepairResult) -> list[str]:
     """The losses of the vault, with remedies."""
     lines = [
         f"lost: {escape_text(str(each.ref))}{f' ({suggest_recovery(each)})' * bool(each.versions)}"
-        for each in saved.lost
+        for each in result.lost
     ]
-    if saved.pages:
-        parts = format_count(saved.pages, "page")
+    if result.pages:
+        parts = format_count(result.pages, "page")
         lines.append(f"{parts} of the database cannot be read, so more secrets may be lost than are listed here")
     return lines
 
 
 def _describe_lost_records(repaired: RecordsRepairResult) -> list[str]:
-    name, saved, failure = repaired.room.name, repaired.saved, repaired.failure
+    name, result, failure = repaired.room.name, repaired.saved, repaired.failure
     if failure is not None:
         return [f"{name}: {escape_text(failure.message)}"]
-    if saved is None or saved.aside is None:  # else it was named before, and no user can set it again
+    if result is None or result.aside is None:  # else it was named before, and no user can set it again
         return []
-    return [f"{name}: lost {escape_text(each.ref.name)}" for each in saved.lost]
+    return [f"{name}: lost {escape_text(each.ref.name)}" for each in result.lost]
 
 
-def _document(saved: RepairResult, records: list[RecordsRepairResult], *, dry_run: bool) -> VaultRepair:
+def _document(result: RepairResult, records: list[RecordsRepairResult], *, dry_run: bool) -> VaultRepair:
     return {
-        "entries": saved.entries,
+        "entries": result.entries,
         "lost": [
-            {"service": each.ref.service, "name": each.ref.name, "versions": list(each.versions)} for each in saved.lost
+            {"service": each.ref.service, "name": each.ref.name, "versions": list(each.versions)}
+            for each in result.lost
         ],
-        "unreadable_parts": saved.pages,
-        "damaged_files": saved.aside,
+        "unreadable_parts": result.pages,
+        "damaged_files": result.aside,
         "records": [line for each in records for line in _describe_lost_records(each)],
         "dry_run": dry_run,
     }

@@ -100,27 +100,27 @@ class CheckedSegment(NamedTuple):
     notable: dict[int, LogRecord]
 
 
-def check_segment(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
+def check_segment(data: bytes, position: RecordPosition, limit: int) -> CheckedSegment:
     """Check a segment.
 
     Args:
-        place: where the segment before it ends.
+        position: where the segment before it ends.
         limit: no record has this number yet, nor a higher one, whatever a line claims.
     """
-    end = verify_intact(data, place)
+    end = verify_intact(data, position)
     if end is not None:
-        records = SegmentLines(lambda: data, end.step.number - place.step.number)
+        records = SegmentLines(lambda: data, end.step.number - position.step.number)
         return CheckedSegment(end, records, [], _find_notable(data, records))
-    return _check_each(data, place, limit)
+    return _check_each(data, position, limit)
 
 
-def verify_intact(data: bytes, place: RecordPosition) -> RecordPosition | None:
+def verify_intact(data: bytes, position: RecordPosition) -> RecordPosition | None:
     """The fast path: return the end position of a fully intact segment, or ``None`` for any other.
 
     A code covers the bytes between the previous code and itself, which lie in one piece, so nothing is put together
     here.  That takes half the time of `verify_lines`, but does not show where a fault is.
     """
-    (number, seed, rest), before = place
+    (number, seed, rest), previous_mac = position
     keys = _split_keys(rest)
     at = 0
     while at < len(data):
@@ -128,29 +128,29 @@ def verify_intact(data: bytes, place: RecordPosition) -> RecordPosition | None:
         *parts, last = data[at:end].split(BEFORE_CODE)
         if not parts:
             return None
-        parts[0] = before + AFTER_CODE + b"\n" + parts[0]
+        parts[0] = previous_mac + AFTER_CODE + b"\n" + parts[0]
         while len(keys) <= len(parts):
             seed, more = derive_stride(seed)
             keys += _split_keys(more)
         codes = b"".join(
             [blake2b(part, key=key, digest_size=DIGEST_BYTES).digest() for part, key in zip(parts, keys, strict=False)]
         )
-        before = last[:CODE_BYTES]
+        previous_mac = last[:CODE_BYTES]
         if last[CODE_BYTES:] != AFTER_CODE + b"\n":
             return None
-        if codes.hex().encode() != b"".join([part[:CODE_BYTES] for part in parts[1:]]) + before:
+        if codes.hex().encode() != b"".join([part[:CODE_BYTES] for part in parts[1:]]) + previous_mac:
             return None
         del keys[: len(parts)]
         number += len(parts)
         at = end
-    return RecordPosition(RatchetStep(number, seed, b"".join(keys)), before)
+    return RecordPosition(RatchetStep(number, seed, b"".join(keys)), previous_mac)
 
 
 def _split_keys(keys: bytes) -> list[bytes]:
     return [keys[at : at + KEY_BYTES] for at in range(0, len(keys), KEY_BYTES)]
 
 
-def _check_each(data: bytes, place: RecordPosition, limit: int) -> CheckedSegment:
+def _check_each(data: bytes, position: RecordPosition, limit: int) -> CheckedSegment:
     """Check a segment line by line."""
     *lines, rest = data.split(b"\n")
     if rest:  # no line break ends it
@@ -159,31 +159,33 @@ def _check_each(data: bytes, place: RecordPosition, limit: int) -> CheckedSegmen
     records: list[bytes] = []
     line = 0
     while True:
-        end, step, before = verify_lines(lines, line, *place)
-        place = RecordPosition(step, before)
+        end, step, previous_mac = verify_lines(lines, line, *position)
+        position = RecordPosition(step, previous_mac)
         records += lines[line:end]
         if end == len(lines):
-            return CheckedSegment(place, records, damages, _find_notable(data, lines))
-        expected = place.step.number
-        line, place = _find_next_valid(lines, end, place, limit)
-        damages.append(Damage(end + 1, line - end, expected, place.step.number - expected))
+            return CheckedSegment(position, records, damages, _find_notable(data, lines))
+        expected = position.step.number
+        line, position = _find_next_valid(lines, end, position, limit)
+        damages.append(Damage(end + 1, line - end, expected, position.step.number - expected))
 
 
-def _find_next_valid(lines: list[bytes], start: int, place: RecordPosition, limit: int) -> tuple[int, RecordPosition]:
+def _find_next_valid(
+    lines: list[bytes], start: int, position: RecordPosition, limit: int
+) -> tuple[int, RecordPosition]:
     """The next line that is a record, and the place before it; the end of the lines if there is none."""
     for index in range(start, len(lines)):
         number = peek_number(lines[index])
-        if number is None or not place.step.number <= number < limit:
+        if number is None or not position.step.number <= number < limit:
             continue
-        step = advance_to(place.step, number)
-        befores = {lines[index - 1][CODE]} if index else set()
+        step = advance_to(position.step, number)
+        previous_macs = {lines[index - 1][CODE]} if index else set()
         record = decode_record(lines[index], None) if b',"after":"' in lines[index] else None
         if record is not None:  # it contains the code before it, whose record may be missing
-            befores.add(str(record.members.get("after")).encode())
-        for before in befores:
-            if verify_lines(lines[index : index + 1], 0, step, before)[0]:
-                return index, RecordPosition(step, before)
-    return len(lines), place
+            previous_macs.add(str(record.members.get("after")).encode())
+        for previous_mac in previous_macs:
+            if verify_lines(lines[index : index + 1], 0, step, previous_mac)[0]:
+                return index, RecordPosition(step, previous_mac)
+    return len(lines), position
 
 
 def _find_notable(data: bytes, lines: Sequence[bytes]) -> dict[int, LogRecord]:

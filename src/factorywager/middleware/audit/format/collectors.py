@@ -44,10 +44,10 @@ def _format_time(event: AuditEvent) -> str:
 
 def _describe_event(event: AuditEvent, size: int = _MAX_MESSAGE) -> str:
     """The event as a sentence of at most ``size`` bytes; only the names of service and entries are shortened."""
-    what = "/".join(part for part in (event.service, ", ".join(event.names)) if part)
+    target = "/".join(part for part in (event.service, ", ".join(event.names)) if part)
     others = (event.record.op, event.outcome, f"({event.program})")
-    what = _truncate(what, size - sum(len(part.encode()) + 1 for part in others))
-    return " ".join(part for part in (event.record.op, what, *others[1:]) if part)
+    target = _truncate(target, size - sum(len(part.encode()) + 1 for part in others))
+    return " ".join(part for part in (event.record.op, target, *others[1:]) if part)
 
 
 def _truncate(text: str, size: int) -> str:
@@ -99,8 +99,8 @@ def cef(event: AuditEvent, host: str) -> bytes:
         "cs2Label": "entries",
         "cs2": _truncate(", ".join(event.names), _MAX_CEF_STRING),
     }
-    given = {name: _escape_cef(str(value)) for name, value in fields.items() if value != ""}
-    extension = " ".join(f"{name}={value}" for name, value in given.items())
+    escaped = {name: _escape_cef(str(value)) for name, value in fields.items() if value != ""}
+    extension = " ".join(f"{name}={value}" for name, value in escaped.items())
     return (
         f"CEF:0|FactoryWager|factorywager|1|{op}|{op} of a credential|{5 if event.failed else 2}|{extension}\n".encode()
     )
@@ -142,7 +142,7 @@ def ecs(event: AuditEvent, host: str) -> bytes:
 
     The category `iam` does not allow the type `access`, so a read is a `file` event, as Elastic has it for 1Password.
     """
-    who, act = event.who, _classify_event(event)
+    who, event_type = event.who, _classify_event(event)
     return _line(
         {
             "@timestamp": _format_time(event),
@@ -150,8 +150,8 @@ def ecs(event: AuditEvent, host: str) -> bytes:
             "message": _describe_event(event),
             "event": {
                 "kind": "event",
-                "category": ["file" if act == "access" else "iam"],
-                "type": [act],
+                "category": ["file" if event_type == "access" else "iam"],
+                "type": [event_type],
                 "action": event.record.op,
                 "outcome": "failure" if event.failed else "success",
                 "duration": round(event.seconds * 1e9),

@@ -66,8 +66,8 @@ def remaining_keys(keys: bytes, number: int) -> bytes:
 
 def derive_stride(seed: bytes) -> tuple[bytes, bytes]:
     """The seed of the next stride, and the keys of this one."""
-    made = shake_256(seed).digest(SEED_BYTES + KEYS_BYTES)
-    return made[:SEED_BYTES], made[SEED_BYTES:]
+    output = shake_256(seed).digest(SEED_BYTES + KEYS_BYTES)
+    return output[:SEED_BYTES], output[SEED_BYTES:]
 
 
 class RecordKeys:

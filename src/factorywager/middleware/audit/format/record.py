@@ -71,47 +71,47 @@ class LogRecord(NamedTuple):
     members: Mapping[str, Any]
 
 
-def encode_record(draft: RecordDraft, step: RatchetStep, before: bytes, time: int, *, clear: bool) -> bytes:
+def encode_record(draft: RecordDraft, step: RatchetStep, previous_mac: bytes, time: int, *, clear: bool) -> bytes:
     """A record's line, without its line break.
 
     Args:
-        before: the code of the record before.
+        previous_mac: the code of the record before.
         time: microseconds since 1970.
         clear: do not encrypt ``of``.
     """
     number, _, keys = step
     key = keys[:KEY_BYTES]
-    op, members, of = draft
-    if of is None:
-        named = ""
+    op, members, subject = draft
+    if subject is None:
+        subject_member = ""
     elif clear:
-        named = f',"of":{of}'
+        subject_member = f',"of":{subject}'
     else:
-        named = f',"of":"{_encrypt_names(of, key, time)}"'
-    head = f'{{"n":{number},"t":{time},"op":"{op}"{members}{named}'.encode()
-    return head + BEFORE_CODE + _compute_mac(key, before, head) + AFTER_CODE
+        subject_member = f',"of":"{_encrypt_names(subject, key, time)}"'
+    head = f'{{"n":{number},"t":{time},"op":"{op}"{members}{subject_member}'.encode()
+    return head + BEFORE_CODE + _compute_mac(key, previous_mac, head) + AFTER_CODE
 
 
-def _compute_mac(key: bytes, before: bytes, head: bytes) -> bytes:
+def _compute_mac(key: bytes, previous_mac: bytes, head: bytes) -> bytes:
     """The code of a record.
 
     Args:
-        before: the code of the record before it.
+        previous_mac: the code of the record before it.
         head: the line up to the code.
     """
-    between = before + AFTER_CODE + b"\n"
+    between = previous_mac + AFTER_CODE + b"\n"
     return blake2b(between + head, key=key, digest_size=DIGEST_BYTES).hexdigest().encode()
 
 
 def verify_lines(
-    lines: Sequence[bytes], start: int, step: RatchetStep, before: bytes
+    lines: Sequence[bytes], start: int, step: RatchetStep, previous_mac: bytes
 ) -> tuple[int, RatchetStep, bytes]:
     """Find the first line, from ``start`` on, that is not the record that must be there.
 
     Args:
         lines: without their line breaks.
         step: the keys of the record at ``start``.
-        before: the code of the record before it.
+        previous_mac: the code of the record before it.
 
     Returns:
         Its index, or the number of lines; the keys of that record; the code of the record before it.
@@ -119,15 +119,15 @@ def verify_lines(
     number, seed, keys = step
     at = start
     for line in lines[start:] if start else lines:
-        code = _compute_mac(keys[:KEY_BYTES], before, line[:_HEAD_END])
+        code = _compute_mac(keys[:KEY_BYTES], previous_mac, line[:_HEAD_END])
         if line[_HEAD_END:] != BEFORE_CODE + code + AFTER_CODE:
             break
-        before = code
+        previous_mac = code
         at += 1
         keys = keys[KEY_BYTES:]
         if not keys:
             seed, keys = derive_stride(seed)
-    return at, RatchetStep(number + at - start, seed, keys), before
+    return at, RatchetStep(number + at - start, seed, keys), previous_mac
 
 
 def peek_number(line: bytes) -> int | None:
@@ -156,13 +156,13 @@ def decode_record(line: bytes, step: RatchetStep | None) -> LogRecord | None:
         return None
     if type(number) is not int or type(time) is not int or not isinstance(op, str):
         return None
-    hidden = members.get("of")
-    if isinstance(hidden, str):
-        of = None if step is None else _decrypt_names(hidden, step.key, time)
-        if of is None:
+    encrypted = members.get("of")
+    if isinstance(encrypted, str):
+        subject = None if step is None else _decrypt_names(encrypted, step.key, time)
+        if subject is None:
             del members["of"]
         else:
-            members["of"] = of
+            members["of"] = subject
     return LogRecord(number, time, op, members)
 
 
@@ -176,12 +176,12 @@ def _encrypt_names(text: str, key: bytes, time: int) -> str:
     return b2a_base64(_xor_keystream(raw, key, time), newline=False).decode()
 
 
-def _decrypt_names(hidden: str, key: bytes, time: int) -> Mapping[str, Any] | None:
+def _decrypt_names(encrypted: str, key: bytes, time: int) -> Mapping[str, Any] | None:
     try:
-        of = loads(_xor_keystream(a2b_base64(hidden, strict_mode=True), key, time))
+        subject = loads(_xor_keystream(a2b_base64(encrypted, strict_mode=True), key, time))
     except (Error, ValueError, OverflowError, RecursionError):  # OverflowError: no writer has such a time
         return None
-    return of if isinstance(of, dict) else None
+    return subject if isinstance(subject, dict) else None
 
 
 def _xor_keystream(data: bytes, key: bytes, time: int) -> bytes:

@@ -62,9 +62,9 @@ class LogState(NamedTuple):
 
 def encode(state: LogState) -> bytes:
     """The block of a state."""
-    log, step, before, segment, size, anchored, anchored_at, switches, store = state
+    log, step, previous_mac, segment, size, anchored, anchored_at, switches, store = state
     raw = _LAYOUT.pack(
-        _MAGIC, log.encode(), *step, before, segment, size, anchored, anchored_at, switches, store.encode()
+        _MAGIC, log.encode(), *step, previous_mac, segment, size, anchored, anchored_at, switches, store.encode()
     )
     return raw + crc32(raw).to_bytes(_CHECK_BYTES)  # against damage, not against programs: they have the keys in it
 
@@ -81,10 +81,12 @@ def decode(block: bytes) -> LogState | None:
         return None
     if len(block) != STATE_BYTES or check != crc32(raw).to_bytes(_CHECK_BYTES):
         return None
-    _, log, number, seed, keys, before, segment, size, anchored, anchored_at, switches, store = _LAYOUT.unpack(raw)
+    _, log, number, seed, keys, previous_mac, segment, size, anchored, anchored_at, switches, store = _LAYOUT.unpack(
+        raw
+    )
     step = RatchetStep(number, seed, keys[: KEYS_BYTES - number % STRIDE * KEY_BYTES])
     name = store.rstrip(b"\0").decode()
-    return LogState(log.decode(), step, before, segment, size, anchored, anchored_at, switches, name)
+    return LogState(log.decode(), step, previous_mac, segment, size, anchored, anchored_at, switches, name)
 
 
 def _check_number(block: bytes) -> None:

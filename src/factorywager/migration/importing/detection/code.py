@@ -128,8 +128,8 @@ def _find_bindings(source: SourceFile, module: str, function: str) -> str | None
     )
     for bound in re.findall(binding + quoted, source.text):
         names += [rf"\b{re.escape(name)}\.(?:{function})" for name in re.findall(r"[\w$]+", bound)]
-        for own, alias in re.findall(rf"\b({function})\b(?:\s*(?:as|:)\s*(\w+))?", bound):
-            names.append(rf"(?<![\w.]){alias or own}")
+        for exported_name, alias in re.findall(rf"\b({function})\b(?:\s*(?:as|:)\s*(\w+))?", bound):
+            names.append(rf"(?<![\w.]){alias or exported_name}")
     return "|".join(names)
 
 

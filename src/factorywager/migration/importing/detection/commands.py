@@ -157,8 +157,8 @@ def find_command_uses(tree: RepositoryTree, path: str, line: str, folders: list[
         folders: those in which it may run, the most likely first.
     """
     for command in SEPARATOR.split(line):
-        if moved := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
-            folders = [join_paths(folder, [moved[1]])[0] for folder in folders]
+        if cd_match := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
+            folders = [join_paths(folder, [cd_match[1]])[0] for folder in folders]
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
             if paths := _locate(tree, folders, words):
                 yield LoaderUse(loader, path, paths, caveat)
@@ -201,14 +201,14 @@ def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderComma
         yield "dotenv-expand", re.findall(rf"(?i)dotenv_config_path={_WORD}", command) or [".env"], None
     if "dotenv-flow/config" in command:
         yield "dotenv-flow", list(MODE_FILES), None
-    if started := re.search(
+    if runner := re.search(
         r"\b(?:(?:foreman|honcho|overmind|goreman|nf)\b.* (?:start|run|s)\b|heroku local).*", command
     ):
-        files = re.findall(r"(?:-e|--env)[ =](\S+)", started[0])
+        files = re.findall(r"(?:-e|--env)[ =](\S+)", runner[0])
         yield (
             "foreman",
             ",".join(files).split(",") if files else [".env"],
-            None if "foreman" in started[0] else PROCFILE_RUNNER,
+            None if "foreman" in runner[0] else PROCFILE_RUNNER,
         )
     if re.search(r"(?:^|[\s\"])bun +(?!install|add|i\b)\S", command) and not named and path.endswith("package.json"):
         yield "bun", list(STANDARD_FILES), None

@@ -66,10 +66,10 @@ def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
 
 def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, Any]) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
-    given: list[str] = []
+    env_files: list[str] = []
     for each in list_values(service, "env_file"):
         paths = _locate(folder, [each.get("path") if isinstance(each, dict) else each])
-        given += paths
+        env_files += paths
         if isinstance(each, dict) and each.get("format") == "raw":
             yield LoaderUse("docker-env-file", path, paths, _RAW)
         else:
@@ -77,12 +77,12 @@ def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, An
     # With `env_file`, the container has the values in its environment, and its own loader leaves them alone.
     for volume in list_values(service, "volumes"):
         source = _expand(volume.get("source") if isinstance(volume, dict) else volume).partition(":")[0]
-        if paths := tuple(each for each in _locate(folder, [source]) if each not in given):
+        if paths := tuple(each for each in _locate(folder, [source]) if each not in env_files):
             yield LoaderUse("", path, paths, _MOUNTED)
-        elif source.startswith(".") and not given and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
+        elif source.startswith(".") and not env_files and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
             yield LoaderUse("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
     build = service.get("build")
-    if build and not given and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
+    if build and not env_files and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
         options = build if isinstance(build, dict) else {"context": build}
         [context] = join_paths(folder, [_expand(options.get("context") or ".")])
         [dockerfile] = join_paths(context, [_expand(options.get("dockerfile") or "Dockerfile")])

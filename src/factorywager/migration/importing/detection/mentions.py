@@ -114,17 +114,19 @@ def _list_own_folders(tree: RepositoryTree) -> Iterator[str]:
     rules: dict[str, list[tuple[str, IgnoreRules]]] = {}  # those that apply in each such folder, the nearest first
     for folder, names in tree.folders.items():
         parent, name = os.path.split(folder)
-        above = [] if folder == tree.top else rules.get(parent)
-        if above is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
+        parent_rules = [] if folder == tree.top else rules.get(parent)
+        if parent_rules is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
             continue
         deciding = (
             each.find_last_match(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True)
-            for base, each in above
+            for base, each in parent_rules
         )
         rule = next(filter(None, deciding), None)
         if rule is None or rule.negated or name.startswith("."):
-            own = [".gitignore"] if ".gitignore" in names else []
-            rules[folder] = [(folder, IgnoreRules(tree.read_bytes(os.path.join(folder, each)))) for each in own] + above
+            ignore_files = [".gitignore"] if ".gitignore" in names else []
+            rules[folder] = [
+                (folder, IgnoreRules(tree.read_bytes(os.path.join(folder, each)))) for each in ignore_files
+            ] + parent_rules
             yield folder
 
 
@@ -166,7 +168,9 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
     if start == index and _LIST_ITEM.fullmatch(_COMMENT.sub("", lines[index])):
         indent = measure_indent(lines[index])
         keys = (
-            at for at in range(index - 1, limit - 1, -1) if lines[at].strip() and measure_indent(lines[at]) < indent
+            line_index
+            for line_index in range(index - 1, limit - 1, -1)
+            if lines[line_index].strip() and measure_indent(lines[line_index]) < indent
         )
         start = next(keys, index)
     return lines[start:index]

@@ -89,10 +89,12 @@ def _share_with_dependents(
         if library is None or LANGUAGES.get(use.evidence.rpartition(".")[2]) != "node":
             continue
         if not _NOT_LIBRARY.search(use.evidence[len(library.folder) :]):
-            own = [path for path in use.paths if os.path.dirname(path) == library.folder and not tree.has_dotenv(path)]
+            library_paths = [
+                path for path in use.paths if os.path.dirname(path) == library.folder and not tree.has_dotenv(path)
+            ]
             for app in packages:
                 if library.name in app.needs:
-                    shared.append(use._replace(paths=join_paths(app.folder, map(os.path.basename, own))))
+                    shared.append(use._replace(paths=join_paths(app.folder, map(os.path.basename, library_paths))))
     return shared
 
 

@@ -105,25 +105,27 @@ class RepositoryTree:
         self.dotenv_files = sorted(path for paths in self._dotenv.values() for path in paths)
 
     def _walk(self) -> None:
-        waiting, left = deque([self.top]), MAX_ENTRIES
-        while waiting and left > 0:
-            folder = waiting.popleft()
+        queue, entries_left = deque([self.top]), MAX_ENTRIES
+        while queue and entries_left > 0:
+            folder = queue.popleft()
             files: list[str] = []
-            below: list[str] = []
+            subfolders: list[str] = []
             try:
                 with os.scandir(folder) as entries:
-                    for _, entry in zip(range(left), entries, strict=False):
-                        (below if not is_link(entry) and entry.is_dir() else files).append(entry.name)
+                    for _, entry in zip(range(entries_left), entries, strict=False):
+                        (subfolders if not is_link(entry) and entry.is_dir() else files).append(entry.name)
             except OSError:
                 continue
-            left -= len(files) + len(below)
-            if folder != self.top and (".git" in below or "conda-meta" in below or {".git", "pyvenv.cfg"} & {*files}):
+            entries_left -= len(files) + len(subfolders)
+            if folder != self.top and (
+                ".git" in subfolders or "conda-meta" in subfolders or {".git", "pyvenv.cfg"} & {*files}
+            ):
                 continue
             self.folders[folder] = sorted(files)
             paths = [os.path.join(folder, name) for name in files if is_dotenv_name(name)]
             self._dotenv[folder] = [path for path in paths if not os.path.isdir(path)]
-            waiting += [os.path.join(folder, name) for name in sorted(below) if is_searched(name)]
-        self.is_partial = left <= 0
+            queue += [os.path.join(folder, name) for name in sorted(subfolders) if is_searched(name)]
+        self.is_partial = entries_left <= 0
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """The start of a file; empty if it is not a readable regular file, or the limit is reached."""

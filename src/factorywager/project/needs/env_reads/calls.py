@@ -27,7 +27,7 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
         reads: the code before the name.
         optional: the reads that do not fail without the variable.
     """
-    pattern, always = re.compile(rf"(?P<how>{reads}){_TEXT}"), re.compile(optional)
+    pattern, optional_pattern = re.compile(rf"(?P<how>{reads}){_TEXT}"), re.compile(optional)
 
     def uses(text: str) -> Iterator[EnvRead]:
         if "env" not in text.lower():
@@ -36,7 +36,9 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
         for found in pattern.finditer(code):
             name = text[slice(*found.span("text"))]
             if VARIABLE_NAME.fullmatch(name):
-                is_optional = always.search(found["how"]) is not None or _FALLBACK.match(code, found.end()) is not None
+                is_optional = (
+                    optional_pattern.search(found["how"]) is not None or _FALLBACK.match(code, found.end()) is not None
+                )
                 yield EnvRead(name, *lines.place(found.start("text")), optional=is_optional)
 
     return uses

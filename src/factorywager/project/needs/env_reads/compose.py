@@ -25,20 +25,20 @@ def uses(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
     """
     places, documents = LinePositions(text), read_documents(text, file)
     values = {each.at: each for each in _walk_values(documents) if isinstance(each, YamlText)}
-    for at, value in sorted(values.items()):
-        after = at
+    for offset, value in sorted(values.items()):
+        search_from = offset
         for found in _READ.finditer(value):
             group = "bare" if found["bare"] is not None else "name"
-            written = text.find(found[0], after, value.end)  # not there if it is written with escapes
-            after = after if written < 0 else written + len(found[0])
+            written = text.find(found[0], search_from, value.end)  # not there if it is written with escapes
+            search_from = search_from if written < 0 else written + len(found[0])
             if found[group] is not None:
-                place = places.place(at if written < 0 else written + found.start(group) - found.start())
+                place = places.place(offset if written < 0 else written + found.start(group) - found.start())
                 yield EnvRead(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
-    taken = {
+    passed_names = {
         name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and VARIABLE_NAME.fullmatch(name)
     }
-    for at, name in sorted(taken.items()):
-        yield EnvRead(str(name), *places.place(at))
+    for offset, name in sorted(passed_names.items()):
+        yield EnvRead(str(name), *places.place(offset))
 
 
 def list_included_files(text: str, file: str) -> Iterator[str]:
@@ -69,10 +69,10 @@ def _find_names(documents: list[Any]) -> Iterator[Any]:
 
 def _walk_values(nodes: list[Any]) -> Iterator[Any]:
     """These nodes and all below them, each once however many aliases it has."""
-    waiting, seen = list(nodes), set()
-    while waiting:
-        node = waiting.pop()
+    pending, seen = list(nodes), set()
+    while pending:
+        node = pending.pop()
         if id(node) not in seen:
             seen.add(id(node))
             yield node
-            waiting += node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
+            pending += node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()

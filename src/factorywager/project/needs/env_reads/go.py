@@ -39,11 +39,11 @@ def uses(text: str) -> Iterator[EnvRead]:
         if VARIABLE_NAME.fullmatch(name):
             yield EnvRead(name, *lines.place(found.start(group)), optional=found["how"] == "LookupEnv")
     for found in _EXPANDED.finditer(code):
-        for one in _IN_TEXT.finditer(text, *found.span(2)):
-            yield EnvRead(one[1] or one[2], *lines.place(one.start(one.lastindex or 0)))
+        for match in _IN_TEXT.finditer(text, *found.span(2)):
+            yield EnvRead(match[1] or match[2], *lines.place(match.start(match.lastindex or 0)))
     for found in _LISTED.finditer(code):  # the command line may have them instead
-        for one in _STRING.finditer(code, *found.span(1)):
-            yield EnvRead(text[one.start(1) : one.end(1)], *lines.place(one.start(1)), optional=True)
+        for match in _STRING.finditer(code, *found.span(1)):
+            yield EnvRead(text[match.start(1) : match.end(1)], *lines.place(match.start(1)), optional=True)
     for tag in _TAG.finditer(code):
         written = text[tag.start(1) : tag.end(1)]
         for found in _IN_TAG.finditer(written):

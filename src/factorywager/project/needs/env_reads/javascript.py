@@ -76,9 +76,9 @@ def _find_schema_reads(code: str, lines: LinePositions) -> Iterator[EnvRead]:
         yield EnvRead(found["name"], *lines.place(found.start("name")), optional=optional)
 
 
-def _find_alias_reads(own: str, text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
+def _find_alias_reads(alias: str, text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
     """Every read through a name that stands for the environment."""
-    return _find_reads(re.compile(rf"(?<![\w$.]){re.escape(own)}[?!]?{_MEMBER}"), text, code, lines)
+    return _find_reads(re.compile(rf"(?<![\w$.]){re.escape(alias)}[?!]?{_MEMBER}"), text, code, lines)
 
 
 def _find_reads(pattern: re.Pattern[str], text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
@@ -88,9 +88,9 @@ def _find_reads(pattern: re.Pattern[str], text: str, code: str, lines: LinePosit
         optional = _FALLBACK.match(code, found.end()) is not None
         group = found.lastgroup or ""
         if group in ("by", "other"):
-            for begin, end, more in find_string_values(found[group], code, found.start()):
+            for begin, end, has_default in find_string_values(found[group], code, found.start()):
                 if UPPERCASE_NAME.fullmatch(text[begin:end]):
-                    is_optional = optional or more or _FALLBACK.match(code, end + 1) is not None
+                    is_optional = optional or has_default or _FALLBACK.match(code, end + 1) is not None
                     yield EnvRead(text[begin:end], *lines.place(begin), optional=is_optional)
             continue
         name = text[slice(*found.span(group))]

@@ -19,74 +19,76 @@ _MAX_LOOKBEHIND: Final = 50_000  # characters; only what a program has written i
 _DELIMITER: Final = re.compile(r"[{}()\[\];]")
 
 
-def find_string_values(name: str, code: str, at: int) -> Iterator[tuple[int, int, bool]]:
+def find_string_values(name: str, code: str, offset: int) -> Iterator[tuple[int, int, bool]]:
     """The strings that a name stands for where it is used.
 
     Args:
         code: with its strings blanked.
-        at: the offset of the use.
+        offset: the offset of the use.
 
     Yields:
         where the text of each begins and ends, and whether it is in a call with further arguments, such as a default.
     """
-    own = re.escape(name)
-    parameters = rf"(?:\(\s*{own}\b[^()]*\)(?:\s*:[^=;{{}}]+)?|{own})\s*"
+    escaped = re.escape(name)
+    parameters = rf"(?:\(\s*{escaped}\b[^()]*\)(?:\s*:[^=;{{}}]+)?|{escaped})\s*"
     lists = (
-        rf"\bfor\s*\(\s*(?:const|let|var)\s+{own}\s+of\s+(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\)",
+        rf"\bfor\s*\(\s*(?:const|let|var)\s+{escaped}\s+of\s+(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\)",
         rf"(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\.\s*(?:forEach|map|flatMap|filter|find|some|every)\(\s*{parameters}=>",
     )
     functions = (
         rf"\bfunction\s+(?P<function>[\w$]+)\s*{parameters}(?=\{{)",
         rf"\b(?:const|let|var)\s+(?P<function>[\w$]+)\s*=\s*{parameters}=>",
     )
-    if (found := _find_enclosing(lists, code, at)) is not None:
+    if (found := _find_enclosing(lists, code, offset)) is not None:
         yield from _find_list_items(found["list"], found.start("list"), code)
-    elif (found := _find_enclosing(functions, code, at)) is not None:
+    elif (found := _find_enclosing(functions, code, offset)) is not None:
         yield from _find_call_arguments(found["function"], code)
     else:
         declarations = _search_before(
-            rf"\b(?:const|let|var)\s+{own}\b(?:{_INITIALIZER}([\"'`])({BLANK}+)\1\s*(?=as\b|[;,\n]|\Z))?", code, at
+            rf"\b(?:const|let|var)\s+{escaped}\b(?:{_INITIALIZER}([\"'`])({BLANK}+)\1\s*(?=as\b|[;,\n]|\Z))?",
+            code,
+            offset,
         )
-        in_scope = [each for each in declarations if _is_in_scope(code, each.end(), at, statements=True)]
+        in_scope = [each for each in declarations if _is_in_scope(code, each.end(), offset, statements=True)]
         if in_scope and in_scope[-1][2] and in_scope[-1][0].startswith("const"):
             yield *in_scope[-1].span(2), False
 
 
-def _search_before(pattern: str, code: str, at: int) -> Iterator[re.Match[str]]:
+def _search_before(pattern: str, code: str, offset: int) -> Iterator[re.Match[str]]:
     """Find the matches in the `_MAX_LOOKBEHIND` characters before an offset."""
-    return re.compile(pattern).finditer(code, max(0, at - _MAX_LOOKBEHIND), at)
+    return re.compile(pattern).finditer(code, max(0, offset - _MAX_LOOKBEHIND), offset)
 
 
-def _find_enclosing(begins: Iterable[str], code: str, at: int) -> re.Match[str] | None:
+def _find_enclosing(patterns: Iterable[str], code: str, offset: int) -> re.Match[str] | None:
     """Return the start of a block or statement that encloses an offset and matches one of these patterns."""
-    found = (each for pattern in begins for each in _search_before(pattern, code, at))
-    return next((each for each in found if _is_in_scope(code, each.end(), at)), None)
+    found = (each for pattern in patterns for each in _search_before(pattern, code, offset))
+    return next((each for each in found if _is_in_scope(code, each.end(), offset)), None)
 
 
 def _find_call_arguments(function: str, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings that a function is called with."""
-    called = rf"(?<![\w$.]){re.escape(function)}(?:<[^<>()]*>)?\(\s*([\"'`])({BLANK}+)\1\s*(,)?"
-    yield from ((*found.span(2), found[3] is not None) for found in re.finditer(called, code))
+    call_pattern = rf"(?<![\w$.]){re.escape(function)}(?:<[^<>()]*>)?\(\s*([\"'`])({BLANK}+)\1\s*(,)?"
+    yield from ((*found.span(2), found[3] is not None) for found in re.finditer(call_pattern, code))
 
 
-def _find_list_items(written: str, at: int, code: str) -> Iterator[tuple[int, int, bool]]:
+def _find_list_items(written: str, offset: int, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings of a list, or of the constant with this name."""
     if not written.startswith("["):
         found = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRINGS})", code)
         if found is None:
             return
-        at = found.end()
-    yield from ((*each.span(2), False) for each in _STRING.finditer(code, at, code.index("]", at)))
+        offset = found.end()
+    yield from ((*each.span(2), False) for each in _STRING.finditer(code, offset, code.index("]", offset)))
 
 
-def _is_in_scope(code: str, begin: int, at: int, *, statements: bool = False) -> bool:
+def _is_in_scope(code: str, begin: int, offset: int, *, statements: bool = False) -> bool:
     """Return whether the block or statement that starts at ``begin`` extends to ``offset``.
 
     Args:
         statements: whether other statements of the same block count, too.
     """
     depth = 0
-    for delimiter in _DELIMITER.finditer(code, begin, at):
+    for delimiter in _DELIMITER.finditer(code, begin, offset):
         depth += (delimiter[0] in "{([") - (delimiter[0] in "})]")
         if depth < 0 or (depth == 0 and delimiter[0] in "};" and not statements):
             return False

@@ -84,21 +84,21 @@ def in_notebook(text: str) -> Iterator[EnvRead]:
     except (ValueError, RecursionError):
         return
     cells = document.get("cells", ()) if isinstance(document, Mapping) else ()
-    lines, at = LinePositions(text), 0
+    lines, offset = LinePositions(text), 0
     for cell in cells if isinstance(cells, list) else ():
         if not isinstance(cell, Mapping) or cell.get("cell_type") != "code":
             continue
-        places: list[int] = []
+        line_numbers: list[int] = []
         source = _read_cell_lines(cell)
         for line in source:
-            found = text.find(json.dumps(line)[1:-1], at)
+            found = text.find(json.dumps(line)[1:-1], offset)
             if found < 0:
-                found = text.find(json.dumps(line, ensure_ascii=False)[1:-1], at)
-            at = max(at, found)
-            places.append(lines.place(at)[0])
+                found = text.find(json.dumps(line, ensure_ascii=False)[1:-1], offset)
+            offset = max(offset, found)
+            line_numbers.append(lines.place(offset)[0])
         code = "".join("pass\n" if line.lstrip().startswith(("%", "!")) else line for line in source)
         for use in uses(code):
-            yield use._replace(line=places[use.line - 1])
+            yield use._replace(line=line_numbers[use.line - 1])
 
 
 def _read_cell_lines(cell: Mapping[str, Any]) -> list[str]:
@@ -125,7 +125,7 @@ class PythonModule:
         for node in nodes:
             if isinstance(node, ast.Assign) and len(node.targets) == 1 and isinstance(node.targets[0], ast.Name):
                 self._record_assignment(node.targets[0].id, node.value)
-        self._callers |= {name: "" for name, full in self._known.items() if full == "decouple.config"}
+        self._callers |= {name: "" for name, dotted_name in self._known.items() if dotted_name == "decouple.config"}
         for node in nodes:
             self._record_prefix(node)
         self._settings = SettingsClasses(self, nodes)
@@ -134,8 +134,8 @@ class PythonModule:
         if isinstance(value, ast.Constant) and isinstance(value.value, str):
             self._constants[name] = value.value
         elif isinstance(value, ast.Call):
-            full = self.resolve_name(value.func)
-            if full in ("environ.Env", "environs.Env", "starlette.config.Config"):
+            dotted_name = self.resolve_name(value.func)
+            if dotted_name in ("environ.Env", "environs.Env", "starlette.config.Config"):
                 keywords = {each.arg: self.resolve_text(each.value) for each in value.keywords}
                 self._callers[name] = keywords.get("env_prefix") or keywords.get("prefix") or ""
                 self._schemes[name] = {each.arg: each.value for each in value.keywords}
@@ -148,7 +148,12 @@ class PythonModule:
             for item in node.items:
                 call = item.context_expr
                 if isinstance(call, ast.Call) and call.args and self._find_reader_method(call) == "prefixed":
-                    for inner in (one for each in node.body for one in ast.walk(each) if isinstance(one, ast.Call)):
+                    for inner in (
+                        inner_node
+                        for each in node.body
+                        for inner_node in ast.walk(each)
+                        if isinstance(inner_node, ast.Call)
+                    ):
                         self._prefixes[inner] = self._prefixes.get(inner, "") + (self.resolve_text(call.args[0]) or "")
         elif isinstance(node, ast.Assign) and getattr(target := node.targets[0], "attr", "") == "prefix":
             name = getattr(getattr(target, "value", None), "id", "")
@@ -160,8 +165,12 @@ class PythonModule:
         function = node.func
         if isinstance(function, ast.Name) and function.id in self._callers:
             return ""
-        of = function.value if isinstance(function, ast.Attribute) else None
-        return function.attr if isinstance(function, ast.Attribute) and getattr(of, "id", "") in self._callers else None
+        receiver = function.value if isinstance(function, ast.Attribute) else None
+        return (
+            function.attr
+            if isinstance(function, ast.Attribute) and getattr(receiver, "id", "") in self._callers
+            else None
+        )
 
     @property
     def imported(self) -> Collection[str]:
@@ -180,17 +189,17 @@ class PythonModule:
             yield from self._settings.uses(node)
 
     def _find_call_reads(self, node: ast.Call) -> Iterator[EnvRead]:
-        full, function = self.resolve_name(node.func), node.func
+        dotted_name, function = self.resolve_name(node.func), node.func
         for each in node.keywords:
             if each.arg == "envvar":  # an option of Click's or Typer's, which the command line may have instead
                 for name in _list_elements(each.value):
                     yield from self._make_reads(name, optional=True)
-        if full in ("os.getenv", "os.getenvb"):
+        if dotted_name in ("os.getenv", "os.getenvb"):
             yield from self._read_first_argument(node, optional=True)
         elif isinstance(function, ast.Attribute) and self._is_environment(function.value) and function.attr in _METHODS:
             optional = function.attr in ("get", "setdefault") or len(node.args) > _METHODS[function.attr]
             yield from self._read_first_argument(node, optional=optional)
-        elif full == "os.path.expandvars":
+        elif dotted_name == "os.path.expandvars":
             yield from self._find_expandvars_reads(node)
         elif (method := self._find_reader_method(node)) == "":
             scheme = self._find_scheme(node)
@@ -201,9 +210,13 @@ class PythonModule:
             if not node.args and method in _DEFAULT_VARIABLES and not any(each.arg == "var" for each in node.keywords):
                 unnamed = self._prefix(node) + _DEFAULT_VARIABLES[method]
                 yield EnvRead(unnamed, node.lineno, node.col_offset + 1, _has_default(node), _READERS[method])
-        elif full == "dj_database_url.config" and not node.args:
+        elif dotted_name == "dj_database_url.config" and not node.args:
             yield EnvRead("DATABASE_URL", node.lineno, node.col_offset + 1, True, "url")
-        elif full.startswith("factorywager.") and full.rpartition(".")[2] in _LIBRARY_FUNCTIONS and node.args:
+        elif (
+            dotted_name.startswith("factorywager.")
+            and dotted_name.rpartition(".")[2] in _LIBRARY_FUNCTIONS
+            and node.args
+        ):
             named = any(each.arg == "service" for each in node.keywords)  # then it is an entry that is named
             for name in () if named else _list_elements(node.args[0]):
                 yield from self._make_reads(name, optional=False)
@@ -227,8 +240,8 @@ class PythonModule:
 
     def _prefix(self, node: ast.Call) -> str:
         """The prefix that a library adds to the name in a call."""
-        of = node.func.value if isinstance(node.func, ast.Attribute) else node.func
-        return self._callers.get(getattr(of, "id", ""), "") + self._prefixes.get(node, "")
+        receiver = node.func.value if isinstance(node.func, ast.Attribute) else node.func
+        return self._callers.get(getattr(receiver, "id", ""), "") + self._prefixes.get(node, "")
 
     def _make_reads(
         self,
@@ -239,10 +252,10 @@ class PythonModule:
         prefix: str = "",
     ) -> Iterator[EnvRead]:
         values = self._values.get(node) if isinstance(node, ast.Name) else None
-        for each, more in ((node, False),) if values is None else values:
+        for each, has_default in ((node, False),) if values is None else values:
             name = self.resolve_text(each)
             if name is not None and (VARIABLE_NAME if values is None else UPPERCASE_NAME).fullmatch(name):
-                yield EnvRead(prefix + name, each.lineno, each.col_offset + 1, optional or more, type)
+                yield EnvRead(prefix + name, each.lineno, each.col_offset + 1, optional or has_default, type)
 
     @cached_property
     def _values(self) -> Mapping[ast.AST, PossibleValues]:

@@ -37,17 +37,17 @@ def _find_bindings(
 ) -> Iterator[tuple[str, PossibleValues]]:
     """The names that a node gives to the code within it, and what they may stand for."""
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-        given = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
-        is_method = given[:1] in (["self"], ["cls"])
-        called = calls.get(f"{'self.' if is_method else ''}{getattr(node, 'name', '')}", ())
-        for at, name in enumerate(given[is_method:]):
-            yield name, [(one.args[at], len(one.args) > at + 1) for one in called if len(one.args) > at]
+        parameters = [each.arg for each in (*node.args.posonlyargs, *node.args.args)]
+        is_method = parameters[:1] in (["self"], ["cls"])
+        call_sites = calls.get(f"{'self.' if is_method else ''}{getattr(node, 'name', '')}", ())
+        for at, name in enumerate(parameters[is_method:]):
+            yield name, [(call.args[at], len(call.args) > at + 1) for call in call_sites if len(call.args) > at]
         yield from ((each.arg, ()) for each in node.args.kwonlyargs)
     loops = [node] if isinstance(node, ast.For) else getattr(node, "generators", ())
     for loop in loops:
         if isinstance(loop.target, ast.Name):
-            among = lists.get(loop.iter.id) if isinstance(loop.iter, ast.Name) else loop.iter
-            yield loop.target.id, [(each, False) for each in getattr(among, "elts", ())]
+            iterable = lists.get(loop.iter.id) if isinstance(loop.iter, ast.Name) else loop.iter
+            yield loop.target.id, [(each, False) for each in getattr(iterable, "elts", ())]
 
 
 def _name_function(function: ast.expr) -> str:

@@ -70,25 +70,25 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
     pieces: list[str] = []
     open_strings: list[tuple[StringSyntax, int]] = []  # those whose code is read now, with the braces open in it
     braces = 0
-    at = 0
+    offset = 0
     quotes = {quote.mark: quote for quote in syntax.quotes}
     ends = dict(syntax.comments)
     marks = _compile_marks(syntax)
-    while (found := marks.search(text, at)) is not None:
+    while (found := marks.search(text, offset)) is not None:
         mark, begin = found[0], found.start()
-        pieces.append(text[at:begin])
-        at = found.end()
+        pieces.append(text[offset:begin])
+        offset = found.end()
         quote = None
         if mark in ends:
-            end = text.find(ends[mark], at)
-            at = len(text) if end < 0 else end + (len(ends[mark]) if ends[mark] != "\n" else 0)
-            pieces.append(_NOT_NEWLINE.sub(" ", text[begin:at]))
+            end = text.find(ends[mark], offset)
+            offset = len(text) if end < 0 else end + (len(ends[mark]) if ends[mark] != "\n" else 0)
+            pieces.append(_NOT_NEWLINE.sub(" ", text[begin:offset]))
         elif mark in quotes:
             pieces.append(mark)
             quote = quotes[mark]
         elif mark == "/" and (after := _find_regex_end(text, begin, syntax)) is not None:
-            pieces.append("/" + BLANK * (after - at - 1) + "/")
-            at = after
+            pieces.append("/" + BLANK * (after - offset - 1) + "/")
+            offset = after
         elif mark == "}" and open_strings and not braces:
             pieces.append(mark)
             quote, braces = open_strings.pop()
@@ -96,11 +96,11 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
             pieces.append(mark)
             braces += (mark == "{") - (mark == "}")
         if quote is not None:
-            at, opened = _blank_string(text, at, quote, pieces)
+            offset, opened = _blank_string(text, offset, quote, pieces)
             if opened:
                 open_strings.append((quote, braces))
                 braces = 0
-    pieces.append(text[at:])
+    pieces.append(text[offset:])
     return "".join(pieces)
 
 
@@ -118,25 +118,25 @@ def _compile_string_ends(quote: StringSyntax) -> re.Pattern[str]:
     return re.compile(("" if not quote.escapes else r"(?P<escape>\\[\s\S])|") + "|".join(ends))
 
 
-def _blank_string(text: str, at: int, quote: StringSyntax, pieces: list[str]) -> tuple[int, bool]:
+def _blank_string(text: str, offset: int, quote: StringSyntax, pieces: list[str]) -> tuple[int, bool]:
     """Blank a string from here to its end, or to code in it; returns where that is, and whether it is code."""
-    begin = at
-    while (found := _compile_string_ends(quote).search(text, at)) is not None:
-        at = found.end()
+    begin = offset
+    while (found := _compile_string_ends(quote).search(text, offset)) is not None:
+        offset = found.end()
         if not found.lastgroup:
             pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin : found.start()]))
             if found[0] == "\n" and quote.mark != "\n":
                 return found.start(), False
             pieces.append(found[0])
-            return at, found[0] != quote.mark
+            return offset, found[0] != quote.mark
     pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin:]))
     return len(text), False
 
 
-def _find_regex_end(text: str, at: int, syntax: LanguageSyntax) -> int | None:
-    if syntax.expression is None or not _BEFORE_REGEX.search(text, max(0, at - 20), at):
+def _find_regex_end(text: str, offset: int, syntax: LanguageSyntax) -> int | None:
+    if syntax.expression is None or not _BEFORE_REGEX.search(text, max(0, offset - 20), offset):
         return None
-    found = syntax.expression.match(text, at)
+    found = syntax.expression.match(text, offset)
     return found.end() if found else None
 
 
@@ -144,7 +144,7 @@ class LinePositions:
     """Converts offsets to lines and columns, counted from 1."""
 
     def __init__(self, text: str) -> None:
-        self._begins = [0, *(one.end() for one in re.finditer("\n", text))]
+        self._begins = [0, *(match.end() for match in re.finditer("\n", text))]
 
     def place(self, offset: int) -> tuple[int, int]:
         line = bisect_right(self._begins, offset)

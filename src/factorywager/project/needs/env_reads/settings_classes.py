@@ -86,7 +86,7 @@ class SettingsClasses:
         return [self._module.resolve_name(base) for base in node.bases]
 
     def _find_field_reads(
-        self, node: ast.ClassDef, names: _NamingOptions, above: tuple[str, ...], *, optional: bool
+        self, node: ast.ClassDef, naming: _NamingOptions, parents: tuple[str, ...], *, optional: bool
     ) -> Iterator[EnvRead]:
         for each in node.body:
             if not isinstance(each, ast.AnnAssign) or not isinstance(each.target, ast.Name):
@@ -100,34 +100,36 @@ class SettingsClasses:
             field = each.value if is_field and isinstance(each.value, ast.Call) else None
             is_optional = optional or _is_optional(each, field) or kind in self._settings
             prefixes: list[tuple[str, ...]] = (
-                [(*above, name)] if above else [(one,) for one in self._aliases(field)] or [(names.prefix + name,)]
+                [(*parents, name)]
+                if parents
+                else [(item,) for item in self._aliases(field)] or [(naming.prefix + name,)]
             )
             model = self._classes.get(kind)
-            if kind in self._settings and not names.delimiter:
+            if kind in self._settings and not naming.delimiter:
                 continue  # it is read by itself
-            if model is not None and names.delimiter and _has_fields(model):
-                for prefix in prefixes if len(above) < _MAX_DEPTH else ():
-                    yield from self._find_field_reads(model, names, prefix, optional=is_optional)
+            if model is not None and naming.delimiter and _has_fields(model):
+                for prefix in prefixes if len(parents) < _MAX_DEPTH else ():
+                    yield from self._find_field_reads(model, naming, prefix, optional=is_optional)
                 continue
-            if names.delimiter and kind in self._module.imported and kind not in TYPES and not _is_scalar_type(kind):
+            if naming.delimiter and kind in self._module.imported and kind not in TYPES and not _is_scalar_type(kind):
                 continue  # a model of another file, perhaps, whose fields are not seen here
-            has_alias = field is not None and not above and bool(self._aliases(field))
+            has_alias = field is not None and not parents and bool(self._aliases(field))
             for prefix in prefixes:
-                text = names.delimiter.join(prefix)
-                text = text if names.exact or has_alias else text.upper()
+                text = naming.delimiter.join(prefix)
+                text = text if naming.exact or has_alias else text.upper()
                 yield EnvRead(text, each.lineno, each.col_offset + 1, is_optional or len(prefixes) > 1, TYPES.get(kind))
 
     def _read_naming_options(self, node: ast.ClassDef, depth: int = 0) -> _NamingOptions:
         """The options of a class, which override those of its bases."""
         options: dict[str, Any] = {}
         for base in reversed(self._bases(node)):
-            above = self._classes.get(base.rpartition(".")[2])
-            if above is not None and above is not node and depth < _MAX_DEPTH:
-                options |= self._read_naming_options(above, depth + 1)._asdict()
-        own = {**_read_config_options(node), **{each.arg: each.value for each in node.keywords if each.arg}}
+            parent = self._classes.get(base.rpartition(".")[2])
+            if parent is not None and parent is not node and depth < _MAX_DEPTH:
+                options |= self._read_naming_options(parent, depth + 1)._asdict()
+        class_options = {**_read_config_options(node), **{each.arg: each.value for each in node.keywords if each.arg}}
         for key, option in _OPTIONS.items():
-            if option in own:
-                value = own[option]
+            if option in class_options:
+                value = class_options[option]
                 is_on = isinstance(value, ast.Constant) and value.value is True
                 options[key] = is_on if key == "exact" else self._module.resolve_text(value) or ""
         return _NamingOptions(**options)
@@ -136,11 +138,11 @@ class SettingsClasses:
         text = self._module.resolve_text
         for each in field.keywords if field is not None else ():
             if each.arg in ("validation_alias", "alias", "env"):
-                asked = each.value.args if isinstance(each.value, ast.Call) else [each.value]
-                return [name for one in asked if (name := text(one)) is not None]
+                choices = each.value.args if isinstance(each.value, ast.Call) else [each.value]
+                return [name for item in choices if (name := text(item)) is not None]
             if each.arg == "metadata" and isinstance(each.value, ast.Dict):  # of a dataclass
                 options = zip(each.value.keys, each.value.values, strict=True)
-                return [name for key, one in options if text(key) == "variable" and (name := text(one))]
+                return [name for key, item in options if text(key) == "variable" and (name := text(item))]
         return []
 
 
@@ -157,10 +159,10 @@ def _read_config_options(node: ast.ClassDef) -> Mapping[str, ast.expr]:
             target = each.target if isinstance(each, ast.AnnAssign) else each.targets[0]
             if getattr(target, "id", "") == "model_config":
                 if isinstance(each.value, ast.Call):
-                    return {one.arg: one.value for one in each.value.keywords if one.arg}
+                    return {item.arg: item.value for item in each.value.keywords if item.arg}
                 if isinstance(each.value, ast.Dict):
                     pairs = zip(each.value.keys, each.value.values, strict=True)
-                    return {str(key.value): one for key, one in pairs if isinstance(key, ast.Constant)}
+                    return {str(key.value): item for key, item in pairs if isinstance(key, ast.Constant)}
     return {}
 
 
@@ -194,4 +196,4 @@ def _is_optional(each: ast.AnnAssign, field: ast.Call | None) -> bool:
         return each.value is not None and not (isinstance(each.value, ast.Constant) and each.value.value is Ellipsis)
     if field.args:
         return not (isinstance(field.args[0], ast.Constant) and field.args[0].value is Ellipsis)
-    return any(one.arg in ("default", "default_factory") for one in field.keywords)
+    return any(item.arg in ("default", "default_factory") for item in field.keywords)

@@ -40,11 +40,11 @@ def parse_type_signature(signature: str) -> tuple[Type, ...]:
     """
     if len(signature) > MAX_SIGNATURE_LENGTH:
         raise ValueError("a signature is too long")
-    found, at = [], 0
+    types, at = [], 0
     while at < len(signature):
-        one, at = _type(signature, at, 0)
-        found.append(one)
-    return tuple(found)
+        parsed, at = _type(signature, at, 0)
+        types.append(parsed)
+    return tuple(types)
 
 
 def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
@@ -55,11 +55,11 @@ def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
         raise ValueError("a signature is too deep")
     if code == "a":
         if signature[at] == "{":
-            key, behind = _type(signature, at + 1, depth + 1)
-            value, behind = _type(signature, behind, depth + 1)
-            if not isinstance(key, str) or key == "v" or signature[behind] != "}":
+            key, end = _type(signature, at + 1, depth + 1)
+            value, end = _type(signature, end, depth + 1)
+            if not isinstance(key, str) or key == "v" or signature[end] != "}":
                 raise ValueError("a signature has an invalid dict entry")
-            return ("a", (("{", (key, value)),)), behind + 1
+            return ("a", (("{", (key, value)),)), end + 1
         element, at = _type(signature, at, depth + 1)
         return ("a", (element,)), at
     if code == "(":
@@ -103,24 +103,24 @@ class ValueReader:
 
     def _members(self, types: tuple[Type, ...], at: int, end: int, depth: int) -> tuple[tuple[Any, ...], int]:
         values = []
-        for one in types:
-            value, at = self._value(one, at, end, depth)
+        for member_type in types:
+            value, at = self._value(member_type, at, end, depth)
             values.append(value)
         return tuple(values), at
 
-    def _value(self, wanted: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
+    def _value(self, value_type: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
         self._left -= 1
         if self._left < 0 or depth > MAX_DEPTH:
             raise ValueError("a message holds too many values")
-        code = wanted if isinstance(wanted, str) else wanted[0]
+        code = value_type if isinstance(value_type, str) else value_type[0]
         alignment = ALIGNMENT[code]
         at = (at + alignment - 1) & -alignment
         if code in ("s", "o"):
             return self._text(at + 4, self._uint32(self._raw, at)[0], end)
-        if not isinstance(wanted, str):
+        if not isinstance(value_type, str):
             if code == "a":
-                return self._array(wanted[1][0], at, end, depth)
-            return self._members(wanted[1], at, end, depth + 1)
+                return self._array(value_type[1][0], at, end, depth)
+            return self._members(value_type[1], at, end, depth + 1)
         if code in ("g", "v"):
             text, at = self._text(at + 1, self._raw[at], end)
             return self._variant(text, at, end, depth) if code == "v" else (text, at)
@@ -174,12 +174,12 @@ def marshal_body(signature: str, values: Sequence[Any]) -> bytes:
 
 def append(data: bytearray, signature: str, values: Sequence[Any]) -> None:
     """Add values to a message, or to a body, from whose beginning they are aligned."""
-    for one, value in zip(parse_type_signature(signature), values, strict=True):
-        _append(data, one, value)
+    for value_type, value in zip(parse_type_signature(signature), values, strict=True):
+        _append(data, value_type, value)
 
 
-def _append(data: bytearray, wanted: Type, value: Any) -> None:
-    code = wanted if isinstance(wanted, str) else wanted[0]
+def _append(data: bytearray, value_type: Type, value: Any) -> None:
+    code = value_type if isinstance(value_type, str) else value_type[0]
     data += bytes(-len(data) % ALIGNMENT[code])
     if code in ("s", "o"):
         if code == "o" and not _is_path(value):
@@ -192,13 +192,13 @@ def _append(data: bytearray, wanted: Type, value: Any) -> None:
         signature, content = value
         _append(data, "g", signature)
         append(data, signature, (content,))
-    elif isinstance(wanted, str):
+    elif isinstance(value_type, str):
         data += LITTLE_ENDIAN[code].pack(value)
     elif code == "a":
-        _append_array(data, wanted[1][0], value)
+        _append_array(data, value_type[1][0], value)
     else:
-        for one, member in zip(wanted[1], value, strict=True):
-            _append(data, one, member)
+        for member_type, member in zip(value_type[1], value, strict=True):
+            _append(data, member_type, member)
 
 
 def _append_array(data: bytearray, element: Type, values: Any) -> None:

@@ -119,9 +119,9 @@ class MessageFramer:
             yield message
 
 
-def _read_message_size(begun: bytearray) -> int:
+def _read_message_size(prefix: bytearray) -> int:
     """The size of a message, from its first bytes; raises `PlatformError` if it exceeds a limit."""
-    body, header = _LENGTHS[begun[0]].unpack_from(begun)
+    body, header = _LENGTHS[prefix[0]].unpack_from(prefix)
     size: int = _PREFIX + ((header + 7) & ~7) + body
     if size > MAX_MESSAGE_SIZE:
         raise PlatformError(f"the session bus announced a message that is too large ({size} bytes)")
@@ -141,8 +141,8 @@ def _fields(raw: bytes) -> tuple[dict[int, Any], int]:
     By hand, because every reply has them, and the general reader takes four times as long for the four types that
     occur (D-Bus Specification, "Header Fields": an array of structs of a byte and a variant).
     """
-    number = UINT32.unpack_from
-    end = _PREFIX + number(raw, 12)[0]
+    unpack_uint32 = UINT32.unpack_from
+    end = _PREFIX + unpack_uint32(raw, 12)[0]
     fields: dict[int, Any] = {}
     position = _PREFIX
     while position < end:
@@ -152,14 +152,14 @@ def _fields(raw: bytes) -> tuple[dict[int, Any], int]:
         if kind != _KINDS.get(code):  # not D-Bus, or a field of a later specification
             return _general_fields(raw)
         if kind == b"\x01u\0":
-            value: Any = number(raw, position)[0]
+            value: Any = unpack_uint32(raw, position)[0]
             position += 4
         elif kind == b"\x01g\0":
             length = raw[position]
             value = raw[position + 1 : position + 1 + length].decode("ascii")
             position += 2 + length
         else:
-            length = number(raw, position)[0]
+            length = unpack_uint32(raw, position)[0]
             value = raw[position + 4 : position + 4 + length].decode()
             position += 5 + length
         fields[code] = value
