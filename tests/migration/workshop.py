@@ -56,14 +56,14 @@ class Workshop(NamedTuple):
         *,
         force: bool = False,
     ) -> MigrationProgress:
-        tally = MigrationProgress()
+        completed = MigrationProgress()
         with self.migrations() as migrations:
             read = run(source.read_value_file(str(self.file), None, Deadline(60)))
             job = MigrationJob(
                 self.service, select_values([read], MigrationSelection(every=True), self.service), treatment, force
             )
-            run(migrations.migrate(job, tally, progress=progress))
-        return tally
+            run(migrations.migrate(job, completed, progress=progress))
+        return completed
 
     def resume(self, progress: OnProgress = ignore_progress) -> bool:
         """Whether there was anything to resume."""

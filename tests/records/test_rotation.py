@@ -80,7 +80,7 @@ class Rotation:
         return Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
 
     def records(self, operations: Operations) -> JournalReader[Any]:
-        return JournalReader(run(operations.serving(operations.terms())), self.page.ROOM, operations.terms)
+        return JournalReader(run(operations.serving(operations.terms())), self.page.ROTATIONS, operations.terms)
 
     def rotate(self) -> None:
         operations = self.operations()

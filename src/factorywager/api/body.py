@@ -355,7 +355,7 @@ class SecretsBody:
         """
         return self._operations.restore(read_ref("restore", service, name, self._service), read_number(number))
 
-    # --- within ---------------------------------------------------------------------------------
+    # --- internals--------------------------------------------------------------------------------
 
     def _service_or_all(self, service: str | None) -> str | None:
         return self._service if service is None else read_name(service)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import UnavailableError
 from ..system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
 from .results import Result
-from .vault import current as vault_admin
+from .vault import current as current_vault
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -98,7 +98,7 @@ def warn_if_passphrase_needed(session: Session) -> None:
     """Warn that the timer could not open the vault, because no user sees the errors of the timer itself."""
     if session.store != "vault" or session.settings.vault_passphrase_file:
         return
-    if session.run(vault_admin.vault(session).status()).mode == "passphrase":
+    if session.run(current_vault.vault(session).status()).mode == "passphrase":
         session.output.warning(
             "a timer cannot enter the vault's passphrase; set FACTORYWAGER_VAULT_PASSPHRASE_FILE and install the "
             "timer again"

@@ -35,7 +35,7 @@ class DetectedKey(NamedTuple):
     protection: KeyProtection
 
     def __repr__(self) -> str:
-        return f"PrivateKey({self.protection!r})"
+        return f"DetectedKey({self.protection!r})"
 
 
 def inspect_key(data: bytes, begin: int) -> DetectedKey | None:

@@ -83,7 +83,7 @@ class FoundValue(NamedTuple):
     short_title: str | None = None
 
     def __repr__(self) -> str:
-        return f"Found({self.key!r}, line={self.line})"
+        return f"FoundValue({self.key!r}, line={self.line})"
 
 
 class Format(Protocol):

@@ -56,7 +56,7 @@ class SecretPart(NamedTuple):
     is_certain: bool = True
 
     def __repr__(self) -> str:
-        return f"Part({self.name!r})"
+        return f"SecretPart({self.name!r})"
 
 
 class SecretParts(list[SecretPart]):

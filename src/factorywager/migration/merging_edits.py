@@ -34,7 +34,7 @@ class DotenvStatement(NamedTuple):
     line: DotenvLine | None
 
     def __repr__(self) -> str:
-        return f"Statement({self.line!r})"
+        return f"DotenvStatement({self.line!r})"
 
     @property
     def has_value(self) -> bool:

@@ -135,19 +135,19 @@ class Migrator:
         yield from transaction.check_plan(self._make_context(ignore_progress, job_progress), plan)
 
     def dry_run_undo(
-        self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False, prospect: DryRunState | None = None
+        self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False, state: DryRunState | None = None
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """The result that `undo` would have; raises the errors that it would raise.
 
         Args:
-            prospect: the effects of earlier dry runs; those of this one are added.
+            state: the effects of earlier dry runs; those of this one are added.
         """
-        prospect = prospect or DryRunState()
+        state = state or DryRunState()
         journals = selector.locate(
-            [candidate for candidate in (yield from self.list_journals()) if candidate.identity not in prospect.undone]
+            [candidate for candidate in (yield from self.list_journals()) if candidate.identity not in state.undone]
         )
         journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
-        return journal, (yield from self._dry_run_undo(journal, journals, prospect, force=force))
+        return journal, (yield from self._dry_run_undo(journal, journals, state, force=force))
 
     def dry_run_resume(
         self, selector: MigrationSelector = ANY_MIGRATION

@@ -86,14 +86,14 @@ class MigrationContext(NamedTuple):
         fresh: the same store over a connection that nothing was written through.
         now: seconds since 1970.
         progress: called after each step.
-        tally: filled while the migration proceeds.
+        completed: filled while the migration proceeds.
     """
 
     operations: Operations
     fresh: Operations
     now: int
     progress: OnProgress
-    tally: MigrationProgress
+    completed: MigrationProgress
 
     def work(self, function: Callable[[], None]) -> Work[None]:
         """A request to run a function that works on files."""
@@ -123,7 +123,8 @@ def check_conflicts(
         raise ConflictError(
             f"{describe_conflicts({name: name in protected for name in plan.conflicts})}; nothing was written",
             hint=advice
-            or f"{service_hint}store it under another name (names=VARIABLE=NAME), skip the variable (without=VARIABLE), or "
+            or f"{service_hint}store it under another name (names=VARIABLE=NAME), "
+            "skip the variable (without=VARIABLE), or "
             f"overwrite the stored value, which another project may use (force=True)",
             store=store,
             service=plan.service,
@@ -187,7 +188,7 @@ def check_plan(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     for rewrite in plan.rewrites:
         yield context.work(partial(drafts.check_rewrite, drafts.make_draft(rewrite.path, "", 0, "new"), rewrite.after))
     for file in plan.beside:
-        yield context.work(partial(file.write, rehearse=True))
+        yield context.work(partial(file.write, dry_run=True))
 
 
 def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
@@ -203,8 +204,8 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     for batch in (yield from _group_writes(context.operations, writes)):
         yield from _write(context, plan.service, batch)
         for step in batch:
-            context.tally.stored.add(step.name)
-            context.progress(Progress(MigrationPhase.STORING, len(context.tally.stored), len(writes)))
+            context.completed.stored.add(step.name)
+            context.progress(Progress(MigrationPhase.STORING, len(context.completed.stored), len(writes)))
     moves = plan.moves
     stored = yield from context.fresh.stored().get_many(plan.service, list(moves))
     try:
@@ -258,7 +259,7 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
     operations = context.operations
     yield from require_unchanged(context, plan)
     for file in plan.last_beside:
-        yield context.work(partial(file.write, rehearse=True))
+        yield context.work(partial(file.write, dry_run=True))
     permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
     files = build_file_notes(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
@@ -333,7 +334,7 @@ def finish(
                 with suppress(StoreError):  # it is as the other program left it
                     yield from writer.update_item(journal, number, journal.items[number]._replace(begun=False))
                 raise
-            context.tally.changed.add(rewrite.path)
+            context.completed.changed.add(rewrite.path)
             context.progress(Progress(MigrationPhase.CHANGING, begun, len(file_drafts)))
     except BaseException:
         for draft in file_drafts[begun:]:
@@ -394,7 +395,7 @@ def _create_together(context: MigrationContext, service: str, batch: Sequence[Mi
         try:
             yield from operations.set_many(service, values)  # `store_values` reads all of them back together
         except StoreError as error:
-            context.tally.stored.update(error.stored)
+            context.completed.stored.update(error.stored)
             raise
     return existing
 

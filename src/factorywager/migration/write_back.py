@@ -75,7 +75,7 @@ class FileWithStandIns(NamedTuple):
     project: Project | None = None
 
     def __repr__(self) -> str:
-        return f"DotenvFile({self.path!r})"
+        return f"FileWithStandIns({self.path!r})"
 
 
 class WriteBack(NamedTuple):

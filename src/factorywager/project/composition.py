@@ -70,7 +70,10 @@ class Composer:
         """Return the outcome of a composed value that has an input without a value."""
         match dependency.status:
             case ValueStatus.FAILED:
-                problem = f"it depends on {dependency.name}, which {'is protected' if dependency.is_protected else 'could not be read'}"
+                problem = (
+                    f"it depends on {dependency.name}, "
+                    f"which {'is protected' if dependency.is_protected else 'could not be read'}"
+                )
                 return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), problem, dependency.error)
             case ValueStatus.INVALID:
                 return ValueOutcome(

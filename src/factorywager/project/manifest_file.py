@@ -47,17 +47,17 @@ class ManifestChange(NamedTuple):
     after: bytes
     private: bool = False
 
-    def write(self, *, rehearse: bool = False) -> None:
+    def write(self, *, dry_run: bool = False) -> None:
         """Write the file, unless that is done already; its permissions stay.
 
         Args:
-            rehearse: only reject what cannot be written, as far as that can be known.
+            dry_run: only reject what cannot be written, as far as that can be known.
 
         Raises:
             ConflictError: another program has changed it since.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        if rehearse:
+        if dry_run:
             self._check_writable()
         elif self.private:
             with suppress(FactoryWagerError):
@@ -66,7 +66,7 @@ class ManifestChange(NamedTuple):
         else:
             self._write()
 
-    def undo(self, *, rehearse: bool = False) -> Literal["restored", "removed", "kept", "untouched"]:
+    def undo(self, *, dry_run: bool = False) -> Literal["restored", "removed", "kept", "untouched"]:
         """Undo `write`; a file that another program has changed since is kept."""
         current = read_if_exists(self.path, _KIND)
         if current is None or current == self.before:
@@ -74,10 +74,10 @@ class ManifestChange(NamedTuple):
         if current != self.after:
             return "kept"
         if self.before is None:
-            if not rehearse:
+            if not dry_run:
                 remove(self.path, _KIND.failures)
             return "removed"
-        if not rehearse:
+        if not dry_run:
             draft = self._draft()
             draft.write(self.before)
             draft.swap(self.after)

@@ -67,7 +67,10 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
                 else [word for name in written for word in ("--only", name)]
             )
             is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
-            hint = f"run `fw import {' '.join([file, *(() if is_detected else selection)])}` to move the values to the store"
+            hint = (
+                f"run `fw import {' '.join([file, *(() if is_detected else selection)])}` to move the "
+                "values to the store"
+            )
             break
     else:
         if (

@@ -36,7 +36,7 @@ def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
         text = add_team_source(file.text, file.below)
     except (UneditableManifestError, ValueError) as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
-    file.plan_change(text).write(rehearse=dry_run)
+    file.plan_change(text).write(dry_run=dry_run)
     return file.display_path
 
 

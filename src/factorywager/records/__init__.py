@@ -16,7 +16,7 @@ found in the journals, and is resumed or undone. This is a complete rotation of 
         state: str  # minted, installing, installed
 
     FORMAT = StoredFormat("the record of a rotation", 1)
-    ROOM = JournalKind("rotations", "rotation", Codec(FORMAT, Login._asdict, lambda document: Login(**document)))
+    ROTATIONS = JournalKind("rotations", "rotation", Codec(FORMAT, Login._asdict, lambda document: Login(**document)))
 
     def rotate(records, operations, target, ref, now):
         writer = yield from records.open_writer()  # one process at a time, until it is closed

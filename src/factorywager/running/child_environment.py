@@ -56,7 +56,7 @@ class ChildEnvironment(NamedTuple):
     spellings: Sequence[str] = ()
 
     def __repr__(self) -> str:
-        return f"Prepared({len(self.environment)} variables, {len(self.secret)} of them secret)"
+        return f"ChildEnvironment({len(self.environment)} variables, {len(self.secret)} of them secret)"
 
 
 def prepare_environment(

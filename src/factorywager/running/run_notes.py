@@ -43,7 +43,10 @@ def _explain_no_values(project: Project | None) -> str:
             f"none of the project's variables has a value in {directory}, so {consequence}; run `fw check` to see why"
         )
     if project is not None:
-        return f"factorywager.toml declares no variables for {directory}, so {consequence}; run `fw add NAME` to declare one"
+        return (
+            f"factorywager.toml declares no variables for {directory}, so {consequence}; "
+            "run `fw add NAME` to declare one"
+        )
     from glob import glob
 
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)

@@ -104,7 +104,7 @@ class DryRunStore:
     def close(self) -> None:
         self._store.close()
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Whether there is such an entry.  Reads it, which fails if the store is locked, as writing does."""

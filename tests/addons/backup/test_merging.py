@@ -89,7 +89,7 @@ def test_a_vault_has_then_what_the_rule_says(tmp_path: Path) -> None:
         run(store.merge_entries(wholes, lambda _, there: there, terms))
     one.back_up(tmp_path / "file")
     before = other.histories()
-    rehearsed = other.restore(tmp_path / "file", rehearses=True)
+    rehearsed = other.restore(tmp_path / "file", dry_run=True)
     assert other.histories() == before
     restored = other.restore(tmp_path / "file")
     expected = {Ref(SERVICE, str(at)): _model(there, here) for at, (here, there) in enumerate(histories)}

@@ -29,10 +29,10 @@ from factorywager.project.manifest.requests import parse_request_rule
 host, port, mark, value, trusted = sys.argv[1:]
 
 class Known:
-    def now(self):
+    def get_cached(self):
         return [BrokerCredential("API_TOKEN", mark, value.encode(), [parse_request_rule(host)])]
-    renewed = now
-    def note(self, *_):
+    reload = get_cached
+    def record_use(self, *_):
         pass
 
 broker = Broker(Known(), places={(host, 443): int(port)}, trusted=trusted)

@@ -69,7 +69,7 @@ def test_the_same_keys_scroll_every_pane(opening: tuple[str, ...]) -> None:
         panel, selected = app.query_one(CommandPanel), app.selected
         panel.start("doctor")
         for number in range(60):
-            panel.say(f"line {number}")
+            panel.add_line(f"line {number}")
         await pilot.press(*opening, "g")
         pane: Any = app.focused
         for down, up in (*zip(_DOWN, _UP, strict=True), ("G", "g"), ("end", "home")):

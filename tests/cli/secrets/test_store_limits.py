@@ -89,7 +89,7 @@ def test_a_dry_run_of_a_restore_names_what_does_not_fit(tmp_path: Path, monkeypa
     old.put("long", "made-up-value")
     old.put("short", "fits")
     old.back_up(tmp_path / "backup")
-    restoring = Computer(tmp_path / "new", SmallStore()).restore(tmp_path / "backup", rehearses=True)
+    restoring = Computer(tmp_path / "new", SmallStore()).restore(tmp_path / "backup", dry_run=True)
     assert [(type(error), error.name) for error in restoring.failed] == [(TooLongError, "long")]
 
 

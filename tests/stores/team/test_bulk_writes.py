@@ -186,6 +186,6 @@ def test_a_backup_is_restored_in_one_write(team: TeamStore, count: Count, tmp_pa
     run(old.operations.set_many(SERVICE, {name: Secret(value) for name, value in values.items()}))
     old.back_up(backup)
     new = Computer(tmp_path / "new", team)
-    _assert_constant(count(lambda: new.restore(backup, rehearses=True)), 0)
+    _assert_constant(count(lambda: new.restore(backup, dry_run=True)), 0)
     _assert_constant(count(lambda: new.restore(backup)), 1)
     assert held(team) == values

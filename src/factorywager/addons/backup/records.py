@@ -11,7 +11,7 @@ from ...model import Ref
 from ...model.ref import MIGRATIONS
 from ...operations.leaks import RECORD_KIND as LEAKS
 from ...operations.leaks import REVOKED
-from ...records import journal as ledger
+from ...records import journal as journal_format
 from ...records.reader import lock_records
 from ...records.vaults import KeyStore, find_record_directory, open_record_vault
 from ...stores.full_entry import FullEntry
@@ -27,9 +27,9 @@ RECORD_KINDS: Final = ("migrations", "rotations", "syncs", "leases", "integratio
 
 # What `sync` remembers of its remotes is left out: without it, two values that differ are a conflict, and with it an
 # older one might replace a newer one.
-_SERVICES: Final = frozenset({ledger.SERVICE, MIGRATIONS, LEAKS, REVOKED})
+_SERVICES: Final = frozenset({journal_format.SERVICE, MIGRATIONS, LEAKS, REVOKED})
 
-_FINGERPRINT_KEYS: Final = frozenset({ledger.KEY.name, "key"})  # of fingerprints
+_FINGERPRINT_KEYS: Final = frozenset({journal_format.KEY.name, "key"})  # of fingerprints
 
 
 class RecordStore:
@@ -56,7 +56,7 @@ class RecordStore:
         entries = yield from vault.snapshot(self._operations.terms())
         return (entry._replace(former=()) for entry in entries if entry.ref.service in _SERVICES)
 
-    def add(self, records: Sequence[FullEntry], *, rehearses: bool) -> Flow[int]:
+    def add(self, records: Sequence[FullEntry], *, dry_run: bool) -> Flow[int]:
         """Add the records that are missing or older there; returns how many runs are new here.
 
         The record of a run itself comes last, so that a run is complete when it is found.
@@ -75,7 +75,7 @@ class RecordStore:
             found[backed_up.ref] = current is None and backed_up.ref.name.startswith("journal/")
             return merged
 
-        if rehearses:
+        if dry_run:
             for current, backed_up in zip(
                 (yield from vault.get_full_entries([each.ref for each in records], terms)), records, strict=True
             ):
@@ -113,17 +113,19 @@ class RecordStore:
         """
         terms = self._operations.terms()
         reconciled = []
-        current_key = yield from vault.get(ledger.KEY, terms)
+        current_key = yield from vault.get(journal_format.KEY, terms)
         has_revoked = (yield from vault.get(Ref(REVOKED, "key"), terms)) is not None
         for each in records:
             assert each.present is not None
             if each.ref.service == REVOKED and has_revoked:
                 continue
             key = each.present.value
-            is_previous_key = each.ref.service == ledger.SERVICE and each.ref.name.startswith(ledger.PREVIOUS_KEY.name)
-            if is_previous_key or (each.ref == ledger.KEY and current_key is not None and current_key != key):
+            is_previous_key = each.ref.service == journal_format.SERVICE and each.ref.name.startswith(
+                journal_format.PREVIOUS_KEY.name
+            )
+            if is_previous_key or (each.ref == journal_format.KEY and current_key is not None and current_key != key):
                 with key.bytes as view:  # one name for each key, every time
-                    name = f"{ledger.PREVIOUS_KEY.name}/{blake2b(view, digest_size=8).hexdigest()}"
-                each = each._replace(ref=Ref(ledger.SERVICE, name))  # noqa: PLW2901
+                    name = f"{journal_format.PREVIOUS_KEY.name}/{blake2b(view, digest_size=8).hexdigest()}"
+                each = each._replace(ref=Ref(journal_format.SERVICE, name))  # noqa: PLW2901
             reconciled.append(each)
         return reconciled

@@ -23,7 +23,7 @@ from ...model.ref import AUDIT, PROTECTION, VAULT
 from ...model.secret import is_protected
 from ...operations.checked import overwrite, overwrite_many
 from ...project.folder_services import find_folder_service, plan_service_record
-from ...records import journal as ledger
+from ...records import journal as journal_format
 from ...stores.abilities import Former, KeepsVersions, RevisesMany
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.provider import is_native
@@ -299,7 +299,7 @@ class BackupRestorer:
         if not entries:
             return
         try:
-            self.runs[name] += run(record_store.add(entries, rehearses=self._is_dry_run))
+            self.runs[name] += run(record_store.add(entries, dry_run=self._is_dry_run))
         except StoreError as error:
             self.failed.append(
                 type(error)(f"could not restore the backup's records of {name}: {error.message}", hint=error.hint)
@@ -356,8 +356,8 @@ def _check_record_format(item: BackupEntry) -> None:
     """Raises:
     UnavailableError: a later version recorded these runs.
     """
-    if item.room and item.whole.ref == Ref(ledger.SERVICE, "format") and item.whole.present is not None:
-        ledger.FORMAT.check_version_record(item.whole.present.value)
+    if item.room and item.whole.ref == Ref(journal_format.SERVICE, "format") and item.whole.present is not None:
+        journal_format.FORMAT.check_version_record(item.whole.present.value)
 
 
 def _list_needed_vault_keys() -> set[str]:

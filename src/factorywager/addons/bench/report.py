@@ -57,7 +57,10 @@ def describe_machine() -> dict[str, Any]:
 def format_machine_line() -> str:
     """The machine and the date, in one line."""
     machine = describe_machine()
-    return f"{machine['processor']}, {machine['cores']} cores, {machine['system']}, {machine['python']}; {time.strftime('%Y-%m-%d')}"
+    return (
+        f"{machine['processor']}, {machine['cores']} cores, {machine['system']}, "
+        f"{machine['python']}; {time.strftime('%Y-%m-%d')}"
+    )
 
 
 def _read_processor_name() -> str:

@@ -32,7 +32,7 @@ class BrokerCredential(NamedTuple):
         return "" if self.is_login else self.name
 
     def __repr__(self) -> str:
-        return f"Credential({self.name})"
+        return f"BrokerCredential({self.name})"
 
 
 class CredentialSource(Protocol):

@@ -41,7 +41,7 @@ class DatabaseTarget(NamedTuple):
         return str(AllowedRequest((), self.host, self.port, "", ""))
 
     def __repr__(self) -> str:
-        return f"Database({self.request})"
+        return f"DatabaseTarget({self.request})"
 
 
 def parse_database_url(value: bytes | None) -> DatabaseTarget | None:

@@ -84,7 +84,7 @@ class AdmittedRequest(NamedTuple):
     rules: Mapping[str, str] = {}
 
     def __repr__(self) -> str:
-        return f"Admitted({', '.join(each.name for each in self.used)})"
+        return f"AdmittedRequest({', '.join(each.name for each in self.used)})"
 
 
 def admit_request(request: ClientRequest, credentials: Iterable[BrokerCredential]) -> AdmittedRequest:

@@ -60,7 +60,7 @@ class BrokerSession:
             self._installs = DownloadBroker(handover["downloads"], report, self._options)
             return
         self._credentials.receive(handover)
-        self._broker.handed = handover
+        self._broker.handover = handover
         variables, now = self._broker.environment, handover["tls_variables"]
         variables.update(now)  # before anything is removed: a connection must not miss PGSSLMODE meanwhile
         for name in variables.keys() - now.keys():

@@ -27,10 +27,10 @@ class ReportingBroker(Broker):
     """A `Broker` that also answers status requests.
 
     Attributes:
-        handed: the document from `fw run`.
+        handover: the document from `fw run`.
     """
 
-    handed: Mapping[str, Any]
+    handover: Mapping[str, Any]
 
     async def answer_connect(self, client: HttpPeer, request: ClientRequest, values: CredentialInjector) -> None:
         if request.target != STATUS_TARGET:
@@ -43,12 +43,12 @@ class ReportingBroker(Broker):
 
         credentials = {each.name: each for each in self._credentials.reload()}
         stored = {name: True for name, each in credentials.items() if each.value is not None}
-        with closing(ProjectReader(self.handed)) as reader:
+        with closing(ProjectReader(self.handover)) as reader:
             with suppress(FactoryWagerError, OSError):  # the manifest that was allowed last stays in effect
                 reader.reload()
             stored = _check_stored(reader, skipped=stored) | stored
         return {
-            **{key: self.handed[key] for key in ("root", "profiles", "flags", "store", "contained")},
+            **{key: self.handover[key] for key in ("root", "profiles", "flags", "store", "contained")},
             "manifest": reader.manifest.document,
             "stored": stored,
             "placeholders": {name: each.placeholder for name, each in credentials.items()},

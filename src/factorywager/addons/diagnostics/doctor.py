@@ -154,7 +154,10 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         left = list_remaining_drafts(journal)
         leftovers_note = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
         short_id = journal.identity[-8:]
-        hint = f"run `fw migrate --resume --run {short_id}` to finish it, or `fw migrate --undo --run {short_id}` to undo it"
+        hint = (
+            f"run `fw migrate --resume --run {short_id}` to finish it, "
+            f"or `fw migrate --undo --run {short_id}` to undo it"
+        )
         found.append(Diagnosis("problem", short_id, f"a migration of {files} was interrupted{leftovers_note}", hint))
     done = len(journals) - len(found)
     return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]

@@ -11,7 +11,7 @@ from .lease import LeaseIssuer
 def create_lease_issuer(  # noqa: PLR0911
     lease: LeaseRecord, environment: Mapping[str, str], auth: AuthLookup | None = None
 ) -> LeaseIssuer:
-    """The lender of a lease.
+    """The issuer of a lease.
 
     Args:
         environment: contains the login at a server; programs are started with it.

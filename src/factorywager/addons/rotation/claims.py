@@ -46,7 +46,7 @@ class RotationClaims:
         force: bool,
     ) -> None:
         self._operations = operations.internally("a rotation's claim").declared()
-        self._ledger = writer
+        self._writer = writer
         self._identity = journal.identity
         self._force = force
         service, names = journal.items[0].service, journal.items[0].names
@@ -101,13 +101,13 @@ class RotationClaims:
         """Whether a claim is left from a rotation of this machine that was killed at its very end."""
         if claim.get("ledger") != self._machine_id:
             return False
-        open_ones = {each.identity for each in (yield from self._ledger.journals()) if each.unfinished}
+        open_ones = {each.identity for each in (yield from self._writer.journals()) if each.unfinished}
         return claim.get("rotation") not in open_ones
 
     @property
     def _machine_id(self) -> str:
         """This machine's ID, derived from its journal key, which no other machine has."""
-        return self._ledger.fingerprints.of("claim", b"")
+        return self._writer.fingerprints.of("claim", b"")
 
     def _build_claim(self) -> Secret:
         from platform import node

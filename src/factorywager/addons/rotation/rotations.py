@@ -81,7 +81,7 @@ class Rotations:
         self._now = now
         self._ask = ask
         self._records: JournalReader[RotationRecord] | None = None
-        self._ledger: JournalWriter[RotationRecord] | None = None
+        self._writer: JournalWriter[RotationRecord] | None = None
 
     # --- looking: nothing is written --------------------------------------------------------------
 
@@ -202,11 +202,11 @@ class Rotations:
         """Let other processes rotate."""
         if self._records is not None:
             self._records.close()
-        if self._ledger is not None:
-            self._ledger.close()
-            self._ledger = None
+        if self._writer is not None:
+            self._writer.close()
+            self._writer = None
 
-    # --- within -------------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------------
 
     def _choose_owners(self, rotated: RotationRecord) -> Flow[dict[str, Ref]]:
         """Return the ``protected`` argument of `JournalWriter.begin`: all values or none, as they contain
@@ -225,9 +225,9 @@ class Rotations:
 
     def _open_writer(self) -> Flow[JournalWriter[RotationRecord]]:
         records = yield from self._open_reader()
-        if self._ledger is None:
-            self._ledger = yield from records.open_writer()
-        return self._ledger
+        if self._writer is None:
+            self._writer = yield from records.open_writer()
+        return self._writer
 
     def _driver(self, ref: Ref, name: str, options: Mapping[str, Any], directory: str) -> Flow[Driver]:
         return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
@@ -252,8 +252,8 @@ class Rotations:
             if error.hint is None and machine.is_open:
                 error.hint = _resume_or_undo_hint(machine.rotated)
             raise
-        if self._ledger is not None and not machine.is_open:
-            yield from record_revoked_values(self._operations, self._ledger, machine, self._now)
+        if self._writer is not None and not machine.is_open:
+            yield from record_revoked_values(self._operations, self._writer, machine, self._now)
         return machine.journal
 
     def _read_values(self, task: RotationTask) -> Flow[list[Secret]]:

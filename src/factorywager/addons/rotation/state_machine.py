@@ -50,7 +50,7 @@ class RotationMachine:
         self.is_open = True
         self.is_overtaken = False
         self._operations = operations.declared()
-        self._ledger = writer
+        self._writer = writer
         self._driver = driver
         self._now = now
         self._waits = waits
@@ -99,7 +99,7 @@ class RotationMachine:
         yield from self._driver.revoke(old, new, sessions=self.rotated.leaked)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
             raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
-        self.journal = yield from self._ledger.set_stage(self.journal, Stage.DONE)
+        self.journal = yield from self._writer.set_stage(self.journal, Stage.DONE)
         self.is_open = False
         yield from self._claims.release()
 
@@ -115,7 +115,7 @@ class RotationMachine:
         yield from self._claim()
         rotated, facts = self.rotated, self._driver.facts
         old = yield from self._read_old_value(0)
-        new = yield from self._ledger.read_saved(self.journal, "new")
+        new = yield from self._writer.read_saved(self.journal, "new")
         if self.journal.stage is not Stage.UNDOING:
             later = yield from self._find_newer_value(new)
             if new is not None and later is not None:
@@ -124,7 +124,7 @@ class RotationMachine:
                 self.is_overtaken = True
                 return
             yield from self.check_rollback()
-            self.journal = yield from self._ledger.set_stage(self.journal, Stage.UNDOING)
+            self.journal = yield from self._writer.set_stage(self.journal, Stage.UNDOING)
         is_asked = facts.mints and not facts.by_hand and not facts.at_once
         if new is None and is_asked:  # the target may have made it, and its answer was lost
             with suppress(ConflictError, AccessDeniedError):
@@ -161,7 +161,7 @@ class RotationMachine:
             raise self._error(
                 ConflictError, "cannot undo the rotation: the old value has leaked or can no longer be restored", hint
             )
-        new = yield from self._ledger.read_saved(self.journal, "new")
+        new = yield from self._writer.read_saved(self.journal, "new")
         if rotated.touched and new is not None and (yield from self._find_newer_value(new)) is None:
             yield from self._plan_writes(new, back=True)
 
@@ -184,7 +184,7 @@ class RotationMachine:
             raise
 
     def _get_or_mint(self, old: Secret) -> Flow[Secret]:
-        new = yield from self._ledger.read_saved(self.journal, "new")
+        new = yield from self._writer.read_saved(self.journal, "new")
         # a target that keeps the value may have replaced it once more
         if new is None or (self._driver.facts.at_once and not self.rotated.published):
             try:
@@ -196,7 +196,7 @@ class RotationMachine:
                 if rejected and new is None:
                     yield from self._drop()
                 raise
-            yield from self._ledger.save_value(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
+            yield from self._writer.save_value(self.journal, "new", Secret(new.bytes))  # before it is used anywhere
         return new
 
     def _install(self, new: Secret, old: Secret, *, again: bool) -> Flow[None]:
@@ -237,7 +237,7 @@ class RotationMachine:
                     return
                 if not (yield from self._driver.verify(new)):
                     raise
-            self.journal = yield from self._ledger.set_stage(self.journal, Stage.ACTING)
+            self.journal = yield from self._writer.set_stage(self.journal, Stage.ACTING)
             what = f"cannot restore the old value on the target: {error.message}"
             raise self._error(
                 ConflictError, what, f"run {self._resume_command} to finish the rotation with the new value"
@@ -285,7 +285,7 @@ class RotationMachine:
         changes = yield from self._plan_writes(new, back=back)
         if changes:
             copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
-            for ref in set((yield from self._ledger.records.read_protected(self.journal)).values()):
+            for ref in set((yield from self._writer.records.read_protected(self.journal)).values()):
                 if ref.name in copies and not (yield from self._operations.exists(ref)):  # deleted since
                     yield from self._operations.protecting().set(ref, copies.pop(ref.name))
             if copies:
@@ -372,7 +372,7 @@ class RotationMachine:
         assert after is not None  # `Rotations.rotate` looked at it
         return Secret(after)
 
-    # --- within -----------------------------------------------------------------------------------
+    # --- internals --------------------------------------------------------------------------------
 
     @property
     def _resume_command(self) -> str:
@@ -397,12 +397,12 @@ class RotationMachine:
 
     def _read_old_value(self, number: int) -> Flow[Secret]:
         """The value that one of the entries had."""
-        value = yield from self._ledger.read_saved(self.journal, f"old/{number}")
+        value = yield from self._writer.read_saved(self.journal, f"old/{number}")
         assert value is not None  # written with the journal
         return value
 
     def _drop(self) -> Flow[None]:
-        yield from self._ledger.drop(self.journal)
+        yield from self._writer.drop(self.journal)
         self.is_open = False
         yield from self._claims.release()
 
@@ -410,7 +410,7 @@ class RotationMachine:
         if state in (RotationState.INSTALLING, RotationState.PUBLISHING, RotationState.REVOKING):
             yield from self._claims.check()
         rotated = self.rotated._replace(state=state, since=self._now)
-        self.journal = yield from self._ledger.update_item(self.journal, 0, rotated)
+        self.journal = yield from self._writer.update_item(self.journal, 0, rotated)
 
     def _error(self, kind: type[StoreError], message: str, hint: str | None = None) -> StoreError:
         return self._operations.error(kind, message, self.rotated.ref, hint=hint)

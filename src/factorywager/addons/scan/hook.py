@@ -178,7 +178,10 @@ def _check(place: _HookLocation) -> list[tuple[str, str]]:
             f"git no longer runs the hooks that scan for secrets ({', '.join(stopped)}): "
             f"those in {place.active} do not start FactoryWager"
         )
-        hint = f"run `fw scan --install-hook`, or delete FactoryWager's hooks in {our_hooks[0].parent} if you do not want them"
+        hint = (
+            "run `fw scan --install-hook`, "
+            f"or delete FactoryWager's hooks in {our_hooks[0].parent} if you do not want them"
+        )
         warnings.append((detail, hint))
     if place.tracked and any(path.parent == place.directory for path in our_hooks):
         detail = f"the hooks in {place.directory} have this machine's paths, and block teammates without FactoryWager"

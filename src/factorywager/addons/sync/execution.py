@@ -88,7 +88,7 @@ class PlanExecutor:
         self._pairing = remote
         self._here = here
         self._there = there
-        self._ledger = writer
+        self._writer = writer
         self._base = base
 
     def run(self, plan: ChangePlan, now: int) -> Flow[SyncOutcome]:
@@ -133,7 +133,7 @@ class PlanExecutor:
             )
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:
                 kept[str(number)] = former
-        journal = yield from self._ledger.begin(items, kept, now)
+        journal = yield from self._writer.begin(items, kept, now)
         for _, group in groupby(todo, lambda change: change.action):  # all new values are there before any deletion
             changes = list(group)
             is_one_file = yield from self._target(changes[0]).is_one_file()
@@ -148,7 +148,7 @@ class PlanExecutor:
                 yield from self._record(batch, ended, done, failed)
                 if failure is not None:
                     return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
-        yield from self._ledger.set_stage(journal, Stage.DONE)
+        yield from self._writer.set_stage(journal, Stage.DONE)
         return SyncOutcome(plan, done, failed, None)
 
     def _record(
@@ -254,7 +254,7 @@ class PlanExecutor:
         source, target = self._source(change), self._target(change)
         value = yield from source.get(change.name)  # also before a deletion: a list may lack what is there
         try:
-            if (None if value is None else self._ledger.fingerprints.of_value(value)) != change.sides[1].fingerprint:
+            if (None if value is None else self._writer.fingerprints.of_value(value)) != change.sides[1].fingerprint:
                 raise self._operations.error(
                     ConflictError,
                     "the secret was changed by another process",

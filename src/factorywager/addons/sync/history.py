@@ -155,7 +155,7 @@ class SyncHistory:
             yield from self.mark("")
             yield from self._records.vault.set(self._ended, Secret(self._runs[-1]), self._records.terms(), PLAIN)
 
-    # --- within -----------------------------------------------------------------------------------
+    # --- internals --------------------------------------------------------------------------------
 
     @property
     def _shared(self) -> int:

@@ -315,7 +315,7 @@ class SyncSide:
         )
         return {*self._to_merge_names(dict.fromkeys(found))}
 
-    # --- within -----------------------------------------------------------------------------------
+    # --- internals --------------------------------------------------------------------------------
 
     def _look_up_revisions(self, names: Sequence[str], known: Mapping[str, SideState]) -> Flow[dict[str, str]]:
         """The revisions of these entries, each asked for by its name, if the store can be asked in this way."""

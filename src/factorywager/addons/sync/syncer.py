@@ -374,7 +374,7 @@ class Syncer:
         if place != (yield from base.place()):
             yield from base.set_place(place)
 
-    # --- within -----------------------------------------------------------------------------------
+    # --- internals --------------------------------------------------------------------------------
 
     def _sides(self, fingerprints: Fingerprints) -> tuple[SyncSide, SyncSide]:
         remote = self.pairing

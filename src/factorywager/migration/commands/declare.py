@@ -122,7 +122,7 @@ def write_initial_manifest(
 
     draft = draft_manifest(session, options, destination.folder)
     if draft.declarations:
-        ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
+        ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
         session.output.note(describe_written_manifest(draft, options))
     return _list_other_files(draft, destination, sources)
 

@@ -141,7 +141,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     report = ImportReport(session, options, gathered, plan(context))
     report.announce()
     if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
-        context = context._replace(wishes=context.wishes._replace(only=chosen))
+        context = context._replace(selection=context.selection._replace(only=chosen))
         report = ImportReport(session, options, gathered, plan(context), is_answered=True)
         report.warn()
     force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force

@@ -55,7 +55,7 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     reject_existing_manifest(directory)
     draft = draft_manifest(session, options, directory, options.files)
     parent_manifest = current.manifest(session)
-    ManifestChange(draft.path, None, draft.text.encode()).write(rehearse=options.dry_run)
+    ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
             f"`fw migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "

@@ -27,7 +27,7 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
     has_copied = False
     for layout in resolver.dotenv.layouts:
         for example, change in plan_copies(layout):
-            change.write(rehearse=session.dry_run)
+            change.write(dry_run=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
             session.output.note(f"{verb} {os.path.relpath(example)} to {os.path.relpath(change.path)}.")
             has_copied = True

@@ -86,7 +86,7 @@ def _undo(
     report = UndoReport(session, chosen, dry_run=options.dry_run)
     for journal in chosen:
         one = selector._replace(run=journal.identity)
-        report.add_undone(*session.run(migrations.dry_run_undo(one, force=options.force, prospect=dry_run_state)))
+        report.add_undone(*session.run(migrations.dry_run_undo(one, force=options.force, state=dry_run_state)))
     known = [path for journal in (*own_journals, *chosen) for path in notes.list_paths(journal)]
     files = _read_files(checkout, (), dry_run_state.files, known)
     named = _read_files(checkout, options.files, dry_run_state.files) if options.files else files

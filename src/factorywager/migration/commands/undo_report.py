@@ -175,7 +175,9 @@ class UndoReport:
                 for verb in [self._choose_tense(outcome, verb)]
             ]
             subject = "the import" if count == 1 else f"{count} imports"
-            yield f"{self._choose_tense('Undid', 'Would undo')} {subject}: {'; '.join(actions) or 'no file to restore'}."
+            yield (
+                f"{self._choose_tense('Undid', 'Would undo')} {subject}: {'; '.join(actions) or 'no file to restore'}."
+            )
         if removed := sum(item.outcome == "removed" for _, item in entries):
             yield (
                 f"{self._choose_tense('Removed', 'Would remove')} {format_count(removed, 'secret')} from the store "

@@ -58,7 +58,7 @@ class SecretMove(NamedTuple):
     is_displaced: bool = False
 
     def __repr__(self) -> str:
-        return f"Move({self.found.key!r}, {self.entry!r})"
+        return f"SecretMove({self.found.key!r}, {self.entry!r})"
 
     @property
     def is_reference(self) -> bool:
@@ -105,7 +105,7 @@ class ImportContext(NamedTuple):
     """
 
     operations: Operations
-    wishes: ImportSelection
+    selection: ImportSelection
     top: str
     dotenv_files: Sequence[str]
     provider: str | None
@@ -151,7 +151,7 @@ class _FolderPlanner:
         self._cautions: dict[str, list[str]] = {}
         self._table = _draft_table(context, target, files)
         self._original = self._layout = DotenvLayout(self._table, context.top)
-        self._candidates = list_candidates(target, files, self._layout, context.wishes, context.op_values)
+        self._candidates = list_candidates(target, files, self._layout, context.selection, context.op_values)
         self._readings = {each.name: each.reading for each in self._candidates if each.reading.parts}
         self._parts = {part for reading in self._readings.values() for part in reading.parts}
         self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}

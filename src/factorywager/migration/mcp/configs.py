@@ -54,7 +54,7 @@ class McpServerEntry(NamedTuple):
     entry: Mapping[str, Any]
 
     def __repr__(self) -> str:
-        return f"McpServer({self.name!r})"
+        return f"McpServerEntry({self.name!r})"
 
     @property
     def has_command_array(self) -> bool:

@@ -20,7 +20,10 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
         return None
     consequence = "so `fw run` does not pass the stored value"
     if (disabled := resolver.dotenv.find_disabled(variable)) is not None:
-        return f"{variable} is commented out in {disabled.format_place(variable)}, {consequence}; remove one # to use it again"
+        return (
+            f"{variable} is commented out in {disabled.format_place(variable)}, {consequence}; "
+            "remove one # to use it again"
+        )
     file, primary = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
     if file is None and primary is not None:
         overriding = (each for each in layout.find_other_files(variable, primary) if each.overrides(primary))

@@ -49,7 +49,7 @@ class DotenvLine(NamedTuple):
     is_bare: bool = False
 
     def __repr__(self) -> str:
-        return f"Line({self.name!r}, {self.form!r})"
+        return f"DotenvLine({self.name!r}, {self.form!r})"
 
     @property
     def is_address(self) -> bool:

@@ -136,7 +136,7 @@ class KeychainItems:
                 infos.setdefault(Ref(info.service, info.name), info)
             return [infos[ref] for ref in sorted(infos)]
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _build_query(self, pool: ReleasePool, service: str | None, name: str | None) -> dict[int, int]:
         """The query for one entry, or for several."""

@@ -99,7 +99,7 @@ class KeychainStore:
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
         return self._on_items(lambda items: items.list(service), terms)
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _on_items(self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
         return self._on_frameworks(lambda loaded: action(KeychainItems(loaded)), terms)

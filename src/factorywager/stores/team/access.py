@@ -110,16 +110,16 @@ class TeamAccess:
         return OpenTeam(raw, contents, *self._opened[1:])
 
     def write(
-        self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms, *, rehearses: bool = False
+        self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms, *, dry_run: bool = False
     ) -> Flow[T]:
         """Change the file in one step, while no other process does.
 
         Args:
             change: returns the new contents, and what this returns.
-            rehearses: raise the errors that writing would, and write nothing.
+            dry_run: raise the errors that writing would, and write nothing.
         """
         path = self.path
-        if rehearses:
+        if dry_run:
             opened = yield from self._read_for_write(path, terms)
             yield Work(lambda: storage.check_replace(path), terms.deadline)
             return change(opened)[1]
@@ -128,7 +128,7 @@ class TeamAccess:
             opened = yield from self._read_for_write(path, terms)
             yield from self._remember(path, opened, terms)
             contents, result = change(opened)
-            if contents is not opened.book:
+            if contents is not opened.contents:
                 if len(contents.envelopes) > 1:  # two branches have each added a member
                     members = opened.members().values()
                     # Only a change of members may run the plugins that the file names.

@@ -101,7 +101,9 @@ class TeamAdmin:
         key = new_key()
         opened = OpenTeam(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public)
         line = opened.build_replacement(TeamLine((name,), by=name, public=public))
-        yield from self._access.create(encrypt_keys_to_members(opened.book.with_lines([line]), [key], [line]), terms)
+        yield from self._access.create(
+            encrypt_keys_to_members(opened.contents.with_lines([line]), [key], [line]), terms
+        )
         yield from self._access.remember(terms)
 
     def status(self, terms: Terms) -> Flow[TeamStatus]:
@@ -135,7 +137,7 @@ class TeamAdmin:
                 )
             line = opened.build_replacement(TeamLine((name,), public=join_keys(publics)))
             return encrypt_keys_to_members(
-                _record_member(opened.book, line), opened.keys.values(), [*members.values(), line]
+                _record_member(opened.contents, line), opened.keys.values(), [*members.values(), line]
             ), None
 
         yield from self._change(change, terms)
@@ -210,7 +212,7 @@ class TeamAdmin:
         return decrypt_value(opened, max(lines, key=lambda each: each.at))
 
     def _change(self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms) -> Flow[T]:
-        result = yield from self._access.write(change, terms, rehearses=self._dry_run)
+        result = yield from self._access.write(change, terms, dry_run=self._dry_run)
         if not self._dry_run:
             yield from self._access.remember(terms)
         return result
@@ -222,7 +224,7 @@ def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
     The envelope also has the previous keys, so that lines which other branches encrypted with them stay readable.
     """
     public = opened.members()[leaving].public
-    contents = _record_member(opened.book, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))
+    contents = _record_member(opened.contents, opened.build_replacement(TeamLine((leaving,), public=public, gone=True)))
     key = new_key()
     keys = {compute_key_id(key): key, **opened.keys}
     lines = {}
@@ -250,16 +252,16 @@ def _reencrypt(opened: OpenTeam, line: TeamLine, key: LockedBuffer) -> TeamLine:
 
 def _build_status(path: str, opened: OpenTeam) -> TeamStatus:
     members = sorted(opened.members(all_of_them=False).values())
-    people = {names: _list_current_lines(opened, names) for names in opened.book.lines if len(names) == 1}
+    people = {names: _list_current_lines(opened, names) for names in opened.contents.lines if len(names) == 1}
     former = [line for lines in people.values() for line in lines if line.gone]
     known = {key for line in members for key in line.publics}
     # whoever came back with a new key may have lost the former one
-    removals = [line for names, lines in people.items() if lines for line in opened.book.lines[names] if line.gone]
+    removals = [line for names, lines in people.items() if lines for line in opened.contents.lines[names] if line.gone]
     last_removal = max(
         (line.at for line in removals if not (line.publics and known.issuperset(line.publics))), default=""
     )
     exposed, conflicts = [], []
-    for names in sorted(names for names in opened.book.lines if len(names) == 2):
+    for names in sorted(names for names in opened.contents.lines if len(names) == 2):
         lines = [line for line in _list_current_lines(opened, names) if not line.gone]
         is_trusted = all(map(opened.uses_current_key, lines))
         if len(lines) > 1 or not is_trusted:

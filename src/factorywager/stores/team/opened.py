@@ -33,13 +33,13 @@ class OpenTeam(NamedTuple):
 
     Attributes:
         raw: the file's bytes.
-        book: its parsed contents.
+        contents: its parsed contents.
         keys: the team's keys by ID, the current one first.
         public: the member's own public key.
     """
 
     raw: bytes
-    book: TeamFileContents
+    contents: TeamFileContents
     keys: Mapping[str, LockedBuffer]
     public: str
 
@@ -54,9 +54,9 @@ class OpenTeam(NamedTuple):
         Raises:
             CorruptError: one is damaged, or from an outsider.
         """
-        for line in self.book.lines.get(names, ()):
+        for line in self.contents.lines.get(names, ()):
             self.decrypt(line).wipe()  # also one that only records a removal, or what it replaces
-        return self.book.current_lines(names, next(iter(self.keys)))
+        return self.contents.current_lines(names, next(iter(self.keys)))
 
     def decrypt(self, line: TeamLine) -> LockedBuffer:
         """The value of a line.
@@ -65,7 +65,7 @@ class OpenTeam(NamedTuple):
             CorruptError: it is damaged, or no member made it.
             AccessDeniedError: this user was a member, on a branch that git has merged, and is none.
         """
-        if line.key not in self.keys and len(self.book.envelopes) > 1:
+        if line.key not in self.keys and len(self.contents.envelopes) > 1:
             raise AccessDeniedError(
                 "you do not have the current team key: you were removed, or the key was changed on a branch where you "
                 "were not a member",
@@ -96,10 +96,10 @@ class OpenTeam(NamedTuple):
             all_of_them: whether a damaged line is an error.  If it were left out, its member would lose access when the
                 keys are re-encrypted.
         """
-        if all_of_them and self.book.damaged:
-            raise make_damage_error(f"line {min(self.book.damaged)} of {FILE} is damaged")
+        if all_of_them and self.contents.damaged:
+            raise make_damage_error(f"line {min(self.contents.damaged)} of {FILE} is damaged")
         found = {}
-        for names in self.book.lines:
+        for names in self.contents.lines:
             if len(names) == 1:
                 with nullcontext() if all_of_them else suppress(CorruptError):
                     lines = [
@@ -115,8 +115,8 @@ class OpenTeam(NamedTuple):
 
     def list_damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
-        found = [f"line {number} of {FILE} is damaged" for number in self.book.damaged]
-        for names, lines in self.book.lines.items():
+        found = [f"line {number} of {FILE} is damaged" for number in self.contents.damaged]
+        for names, lines in self.contents.lines.items():
             try:
                 for line in lines:
                     self.decrypt(line).wipe()
@@ -129,11 +129,11 @@ class OpenTeam(NamedTuple):
         its names.
         """
         now = datetime.now(UTC).isoformat(timespec="microseconds")
-        before = [each for each in self.book.lines.get(line.names, ()) if not each.gone]
+        before = [each for each in self.contents.lines.get(line.names, ()) if not each.gone]
         line = line._replace(
             by=line.by or self.find_own_name(), at=now, made=min((each.made for each in before), default=now)
         )
-        return encrypt_line(link_to_predecessors(self.book.lines.get(line.names, ()), line), value, self.key)
+        return encrypt_line(link_to_predecessors(self.contents.lines.get(line.names, ()), line), value, self.key)
 
 
 def encrypt_keys_to_members(

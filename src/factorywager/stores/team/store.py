@@ -154,14 +154,14 @@ class TeamStore:
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         opened = yield from self._access.read(terms)
-        for number in opened.book.damaged:  # whatever was there would seem to have been deleted
+        for number in opened.contents.damaged:  # whatever was there would seem to have been deleted
             raise make_damage_error(f"line {number} of {FILE} is damaged")
         found = {}
         for ref in _list_refs(opened, service):
             try:
                 line = _find_line(opened, ref)
             except _ENTRY_ERRORS:  # reading it says why
-                found[ref.name] = " ".join(each.identity for each in opened.book.lines[ref])
+                found[ref.name] = " ".join(each.identity for each in opened.contents.lines[ref])
             else:
                 if line is not None:
                     found[ref.name] = line.identity
@@ -189,12 +189,12 @@ class TeamStore:
                 elif line is not None:
                     lines.append(opened.build_replacement(TeamLine((service, name), by=author, gone=True)))
             written = {line.names[1]: line.identity for line in lines if not line.gone}
-            return opened.book.with_lines(lines), {name: written.get(name) for name in changes}
+            return opened.contents.with_lines(lines), {name: written.get(name) for name in changes}
 
         return (yield from self._access.write(change, terms))
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        yield from self._access.write(lambda opened: (opened.book, None), terms, rehearses=True)
+        yield from self._access.write(lambda opened: (opened.contents, None), terms, dry_run=True)
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
         """List the entries. One with conflicting values is listed once, with the dates of the later value."""
@@ -246,16 +246,16 @@ class TeamStore:
 
 def _warn_if_damaged(opened: OpenTeam) -> None:
     """Warn that something may be missing from a list."""
-    if opened.book.damaged:
+    if opened.contents.damaged:
         error = make_damage_error(
-            f"line {min(opened.book.damaged)} of {FILE} is damaged, so a secret may be missing from the results"
+            f"line {min(opened.contents.damaged)} of {FILE} is damaged, so a secret may be missing from the results"
         )
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
 
 
 def _list_refs(opened: OpenTeam, service: str | None) -> builtins.list[Ref]:
     """List every entry that has a line, including deleted ones."""
-    return [Ref(*names) for names in opened.book.lines if len(names) == 2 and service in (None, names[0])]
+    return [Ref(*names) for names in opened.contents.lines if len(names) == 2 and service in (None, names[0])]
 
 
 def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
@@ -290,11 +290,11 @@ def _put_values(opened: OpenTeam, service: str, values: Mapping[str, Secret], op
     for name, value in values.items():
         with value.bytes as view:
             lines.append(opened.build_replacement(TeamLine((service, name), by=author, expires=expires), view))
-    return opened.book.with_lines(lines)
+    return opened.contents.with_lines(lines)
 
 
 def _remove_entries(opened: OpenTeam, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
     existing = [ref for ref in refs if (lines := opened.current_lines(ref)) and not lines[0].gone]
     author = opened.find_own_name() if existing else ""
     gone = [opened.build_replacement(TeamLine(tuple(ref), by=author, gone=True)) for ref in existing]
-    return opened.book.with_lines(gone), bool(existing)
+    return opened.contents.with_lines(gone), bool(existing)

@@ -294,7 +294,7 @@ class VaultEntries:
 
         return find_lost_entries(self._engine)
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _scan_for_damage(self) -> Iterator[str]:
         yield from self._engine.list_damage()

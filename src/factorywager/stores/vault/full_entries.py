@@ -102,7 +102,7 @@ class FullVaultEntries(VaultEntries):
             (*ref, to_microseconds(entry.created) or written, written, to_microseconds(entry.expires), revision),
         )
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _versions(self, ref: Ref) -> list[tuple[Any, ...]]:
         """Revision, date and ciphertext of each version, the oldest first; none if their page is damaged."""

@@ -241,7 +241,7 @@ def find_damaged_folder(home: VaultDirectory) -> str | None:
     return path if os.path.isdir(path) and os.listdir(path) else None
 
 
-# --- within -------------------------------------------------------------------------------------
+# --- internals ----------------------------------------------------------------------------------
 
 
 def _read_records_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:

@@ -35,7 +35,7 @@ class FileContents(NamedTuple):
     regular: bool
 
     def __repr__(self) -> str:
-        return f"Contents({len(self.raw)} bytes, regular={self.regular})"
+        return f"FileContents({len(self.raw)} bytes, regular={self.regular})"
 
 
 class FileKind(NamedTuple):

@@ -102,7 +102,7 @@ class InputBuffer:
         self._sequence.clear()
         self.pasted = self._in_paste = self._literal = False
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _edit(self, byte: int) -> bool:
         """Do what a terminal's own line editing does (termios(3)); returns whether the key ends the answer."""

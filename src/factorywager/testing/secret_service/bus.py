@@ -109,7 +109,7 @@ class MessageBus:
             name, self.daemon = self.daemon.name, None
             self._owner_changed(name, "")
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _route(self, client: Client, call: Message, answer: Callable[[Message, str], None]) -> None:
         fields = call.header.fields

@@ -309,7 +309,7 @@ class Daemon:
             else item_properties
         )
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _has(self, fault: Fault) -> bool:
         return fault in self._personality.habits or self._faults.strikes(fault)

@@ -145,7 +145,7 @@ class FakeSecretService:
             for collection in self.keyring.collections.values():
                 collection.locked = locked
 
-    # --- within -------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------
 
     def _make_daemon(self, name: str) -> Daemon:
         return Daemon(name, self.personality, self.keyring, self._faults, self._user, self.dialogs)

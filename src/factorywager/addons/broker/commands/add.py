@@ -112,7 +112,7 @@ def _apply_change(
 ) -> Result[RuleAdded]:
     rule, path = change.request, change.file.display_path
     if options.dry_run:
-        change.change.write(rehearse=True)
+        change.change.write(dry_run=True)
         notes = [*change.difference, "would add the rule"]
         return _build_result(options, rule, path, Trust().is_allowed(project), notes, added=False)
     if not session.at_terminal:

@@ -213,7 +213,7 @@ class Integrations:
                 found[tool, path] = True
         return [*found]
 
-    # --- within ---------------------------------------------------------------------------------
+    # --- internals ------------------------------------------------------------------------------
 
     def _store(self, values: Mapping[Entry, str], earlier: dict[Entry, str | None]) -> Flow[None]:
         """Store the credentials that are removed from the files.

@@ -124,7 +124,7 @@ class AccessKeyDriver(Generated):
             "DeleteAccessKey", {**user, "AccessKeyId": parse_stored_key(value).key}, stored_key, absent="NoSuchEntity"
         )
 
-    # --- within -------------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------------
 
     def _remove_lost(self, stored_key: StoredKey, user: Mapping[str, str], started_at: int) -> Flow[None]:
         """Delete a key whose creation response was lost: it was created when the rotation began, and never used."""

@@ -80,7 +80,7 @@ class JwksDriver:
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         return self._run_blocking(partial(self._change, value, valid, False))
 
-    # --- within -------------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------------
 
     def _change(self, value: Secret, other: Secret | None, is_wanted: bool) -> None:
         """Add a public key to the set, or remove it. All other keys are kept."""

@@ -114,7 +114,7 @@ class SshKeyDriver:
         if sessions:  # of every key, since the server does not tell with which one a session began
             yield from self._run(_bytes(valid), _END_SESSIONS)
 
-    # --- within -------------------------------------------------------------------------------------
+    # --- internals ----------------------------------------------------------------------------------
 
     @property
     def _deadline(self) -> Deadline:

@@ -95,7 +95,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
             f"{similar} is declared too; the two are separate variables, and each needs its own value"
         )
     change = file.plan_declarations({options.name: options.to_declaration()})
-    change.write(rehearse=options.dry_run)
+    change.write(dry_run=options.dry_run)
     tree = parse_manifest(change.after, file.display_path)
     assert isinstance(tree, ValueTree)  # `plan_declarations` has read it again
     line = tree.place((*file.below, "secrets", options.name)).line

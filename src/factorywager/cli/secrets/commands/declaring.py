@@ -71,7 +71,7 @@ class PendingDeclaration(NamedTuple):
                 os.path.realpath(os.curdir), self.root
             )  # now: the value's prompt may have waited for long
             with keep_permission(self.variable, self.profiles):
-                file.plan_declarations({self.variable: keys}).write(rehearse=dry_run)
+                file.plan_declarations({self.variable: keys}).write(dry_run=dry_run)
         except FactoryWagerError as error:
             return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
         return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.display_path}"

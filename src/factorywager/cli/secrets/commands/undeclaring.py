@@ -38,7 +38,7 @@ class DeclarationRemoval(NamedTuple):
         from ....project.permission_keeping import keep_permission
 
         with keep_permission(self.variable, session.settings.profiles):
-            self.change.write(rehearse=session.dry_run)
+            self.change.write(dry_run=session.dry_run)
         removed = "would remove" if session.dry_run else "removed"
         rest = f"; also remove its line from {', '.join(self.files)}" if self.files else ""
         return [f"{removed} {self.variable} from {os.path.relpath(self.change.path)}{rest}"]

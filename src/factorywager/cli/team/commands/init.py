@@ -18,7 +18,7 @@ from ...options import DryRunOptions, argument
 from ...project import current
 from ...results import Result
 from ...session import Session
-from .. import current as team_admin
+from .. import current as current_team
 
 if TYPE_CHECKING:
     from .documents import TeamBegun
@@ -30,7 +30,7 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
-    session.run(team_admin.team(session).init(name))
+    session.run(current_team.team(session).init(name))
     notes = [f"{options.tense('created', 'create')} a team with {name} as its first member"]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 
