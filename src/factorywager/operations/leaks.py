@@ -57,7 +57,7 @@ class Leak(NamedTuple):
         is_open: whether the entry still has it.
         changed: when the entry was last changed; ``None`` if the store keeps no date, or the entry is gone.
         is_revoked: whether it is no longer valid anywhere.
-        fingerprint: of the value, and the key of it.
+        fingerprint: the key of the fingerprint, and the fingerprint of the value.
     """
 
     ref: Ref

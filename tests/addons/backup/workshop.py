@@ -55,9 +55,9 @@ class Computer:
         )
         return gathering
 
-    def restore(self, path: Path, *, rehearses: bool = False) -> BackupRestorer:
+    def restore(self, path: Path, *, dry_run: bool = False) -> BackupRestorer:
         self.enter()
-        operations = DryRunOperations(self.operations.store) if rehearses else self.operations
+        operations = DryRunOperations(self.operations.store) if dry_run else self.operations
         restoring = BackupRestorer(operations)
         with open_backup(str(path), lambda stanzas: [KEY]) as backup:
             restoring.restore(backup)
