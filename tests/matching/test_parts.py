@@ -168,7 +168,7 @@ def test_a_text_without_parts(text: str) -> None:
 
 def test_only_what_holds_a_secret_shows_it() -> None:
     (part,) = find_secret_parts(FORMS["AWS's document for a database"])
-    assert (repr(part), part.name) == ("Part('password')", "password")
+    assert (repr(part), part.name) == ("SecretPart('password')", "password")
     text = FORMS["AWS's document for a database"].encode()
     assert json.loads(text[part.begin : part.end]) == SECRET
     (named,) = find_secret_parts(json.dumps({"ghp_0123456789abcdefghijABCDEFGHIJ012345": {"password": SECRET}}))

@@ -151,12 +151,15 @@ NATIVE: Final = (
 )
 
 
+_NATIVE_NAMES: Final = tuple(each.name for each in NATIVE)
+
+
 def is_native(store: str) -> bool:
     """Return whether the named store is a system keyring.
 
     .. versionadded:: 1.4
     """
-    return any(each.name == store for each in NATIVE)
+    return store in _NATIVE_NAMES
 
 
 def find_keyring_name() -> str:
@@ -192,6 +195,6 @@ AUTO: Final = "auto"  # asks for the default store; not the name of a store
 
 # The names in `registry.BUILT_IN`, for the help text: a shell hook must not load the registry at every prompt.
 NAMES: Final = (
-    *(AUTO, *(each.name for each in NATIVE), "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
+    *(AUTO, *_NATIVE_NAMES, "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
     *("k8s", "doppler", "infisical", "team", "forwarded", "memory"),
 )

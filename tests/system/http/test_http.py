@@ -156,7 +156,7 @@ def test_a_large_body(serve, client: HttpClient, drive) -> None:
         while True:
             sent += connection.send(bytes(65536))
 
-    error = refused(PlatformError, drive, get(client, serve(script).url, largest=1000))
+    error = refused(PlatformError, drive, get(client, serve(script).url, max_size=1000))
     assert "larger than 1000 bytes" in error.message
     assert sent < 100_000_000
 

@@ -67,7 +67,7 @@ def test_a_program_that_ends() -> None:
         "first",
         "first\nsecond\n",
     )
-    assert run("import sys; print(len(sys.stdin.read()))", given=b"x" * 300_000)[1] == b"300000\n"
+    assert run("import sys; print(len(sys.stdin.read()))", stdin_data=b"x" * 300_000)[1] == b"300000\n"
 
 
 def test_a_program_that_a_signal_ends() -> None:
@@ -83,7 +83,7 @@ def test_a_program_that_ignores_sigterm_and_never_ends() -> None:
 def test_a_program_that_floods_stdout() -> None:
     flood = "import os\nwhile True: os.write(1, b'x' * 65536)"
     with pytest.raises(PlatformError, match="printed more than 1,000,000 bytes"):
-        run(flood, longest=1_000_000)
+        run(flood, max_output=1_000_000)
 
 
 def test_a_program_that_floods_stderr_waits_for_no_reader() -> None:

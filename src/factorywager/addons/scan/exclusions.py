@@ -78,7 +78,7 @@ class CommittedRules:
         if not wanted:
             return
         names = "".join(f"{commit}:{directory}{FWIGNORE}\n" for commit, directory in wanted)
-        described = yield from self._output(*_BATCH_CHECK, given=names.encode("utf-8", "surrogateescape"))
+        described = yield from self._output(*_BATCH_CHECK, stdin=names.encode("utf-8", "surrogateescape"))
         for (commit, directory), line in zip(wanted, described.split(b"\n"), strict=False):
             name, kind, size = line.split(b" ")[-3:] if line.count(b" ") >= 2 else (b"", b"", b"")
             if kind != b"blob" or not size.isdigit():

@@ -266,7 +266,7 @@ def trace_commits(
     history: dict[str, list[AddedObject]] = {}
     for at in range(0, len(wanted), _OBJECTS_PER_LOG):
         finds = [f"--find-object={name}" for name in wanted[at : at + _OBJECTS_PER_LOG]]
-        printed = yield from output("log", *commits, *_LOG, *finds, given=stdin)
+        printed = yield from output("log", *commits, *_LOG, *finds, stdin=stdin)
         for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)
     return [_attach_history(finding, history.get(finding.target.blob or "", [])) for finding in found]

@@ -44,13 +44,13 @@ class _ObjectSelection(NamedTuple):
 
     Attributes:
         options: for ``git cat-file``.
-        listing: the git command that lists them; none if they are given, or the options choose them.
-        given: the standard input of ``listing``, or the objects' names.
+        listing: the git command that lists them; none if ``stdin`` has their names, or the options choose them.
+        stdin: the standard input of ``listing``, or the objects' names.
     """
 
     options: Sequence[str] = ()
     listing: Sequence[str] = ()
-    given: bytes | None = None
+    stdin: bytes | None = None
 
 
 class _ObjectSize(NamedTuple):
@@ -158,7 +158,7 @@ class RepositorySearch:
         Raises:
             PlatformError: git failed.
         """
-        objects = yield from self._search_wanted(_ObjectSelection(given=_as_lines(paths)), paths)
+        objects = yield from self._search_wanted(_ObjectSelection(stdin=_as_lines(paths)), paths)
         self._count("staged", objects.batch)
         yield from self._search_archives(objects)
 
@@ -195,10 +195,10 @@ class RepositorySearch:
         budget = _Budget(self._size_limit)
         try:
             if wanted.listing:
-                with self._git(*wanted.listing, given=wanted.given) as listed:
+                with self._git(*wanted.listing, stdin=wanted.stdin) as listed:
                     yield from self._stream_objects(objects, budget, wanted.options, listed)
             else:
-                yield from self._stream_objects(objects, budget, wanted.options, wanted.given)
+                yield from self._stream_objects(objects, budget, wanted.options, wanted.stdin)
         except LimitReached:
             pass
         except PlatformError as error:
@@ -212,7 +212,7 @@ class RepositorySearch:
     def _stream_objects(
         self, objects: ObjectLocator, budget: _Budget, options: Sequence[str], stdin: ChildProcess | bytes | None
     ) -> Steps[None]:
-        with self._git(*_STREAMED, *objects.command, *options, given=stdin) as child:
+        with self._git(*_STREAMED, *objects.command, *options, stdin=stdin) as child:
             child.limit_memory(GIT_MEMORY)
             yield from self._scanner.stream(objects, budget.counted(make_pipe_reader(child)))
         for target in self._scanner.with_embedded_data:
@@ -258,9 +258,9 @@ class RepositorySearch:
 
     def _names(self, wanted: _ObjectSelection) -> Steps[list[str]]:
         if wanted.listing:
-            printed = yield from self._output(*wanted.listing, given=wanted.given)
-        elif wanted.given is not None:
-            printed = wanted.given
+            printed = yield from self._output(*wanted.listing, stdin=wanted.stdin)
+        elif wanted.stdin is not None:
+            printed = wanted.stdin
         else:
             printed = yield from self._output("cat-file", "--batch-check=%(objectname)", "--batch-all-objects")
         return printed.decode().split()
@@ -271,7 +271,7 @@ class RepositorySearch:
         sizes = []
         while names:
             printed = bytearray()
-            with suppress(PlatformError), self._git(*command, given=_as_lines(names)) as child:
+            with suppress(PlatformError), self._git(*command, stdin=_as_lines(names)) as child:
                 yield from collect_output(child, printed)
             lines = printed.decode().splitlines()
             for line in lines:
@@ -329,11 +329,11 @@ class RepositorySearch:
                 kept.append(finding)
         self._findings.found[first:] = kept
 
-    def _output(self, *command: str, given: bytes | None = None) -> Steps[bytes]:
-        return (yield from read_git_output(*command, repository=self.directory, stdin=given))
+    def _output(self, *command: str, stdin: bytes | None = None) -> Steps[bytes]:
+        return (yield from read_git_output(*command, repository=self.directory, stdin=stdin))
 
-    def _git(self, *command: str, given: ChildProcess | bytes | None = None) -> AbstractContextManager[ChildProcess]:
-        return start_git(git(*command, repository=self.directory), given)
+    def _git(self, *command: str, stdin: ChildProcess | bytes | None = None) -> AbstractContextManager[ChildProcess]:
+        return start_git(git(*command, repository=self.directory), stdin)
 
 
 def _as_lines(names: Iterable[str]) -> bytes:
