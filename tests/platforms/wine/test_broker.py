@@ -127,7 +127,7 @@ def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop)
         "from factorywager.addons.broker.environment import collect_ca_bundle\n"
         "bundle = open(os.environ['NODE_EXTRA_CA_CERTS']).read()\n"
         f"say(get(f'{{API}}/user'), {ssl.DER_cert_to_PEM_cert(company)!r} in bundle, 'KEY-' in bundle)\n"
-        "assert authorities({}).paths == []\n"  # Wine's drive Z: has /etc/ssl
+        "assert collect_ca_bundle({}).paths == []\n"  # Wine's drive Z: has /etc/ssl
     )
     for store, is_trusted in (("CA", False), ("ROOT", True), ("Disallowed", False)):
         done = shop.wine.python("-c", install, company.hex(), store)

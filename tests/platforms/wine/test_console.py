@@ -20,7 +20,7 @@ TEXT = "Paßwort-für-€"
 SPY = """
 import ctypes, json, msvcrt, sys
 from factorywager.cli import output
-from factorywager.cli.terminal import windows_console
+from factorywager.system.terminal import windows_console
 kernel, writes = windows_console._load_kernel(), []
 class Spy:
     def __getattr__(self, name):
