@@ -169,7 +169,7 @@ def test_history_dates_and_undo_survive(mac, moves):
     assert VALUES["API_KEY_19"] in (mac.home / "shop" / ".env").read_text()
 
 
-@pytest.mark.parametrize("method", ["VaultStore.combine", "SplitKeyring.switch", "KeychainStore.delete"])
+@pytest.mark.parametrize("method", ["VaultStore.merge_entries", "SplitKeyring.switch", "KeychainStore.delete"])
 def test_a_killed_move_can_be_repeated(mac, method):
     mac.run(["python", "-c", KILL, method, *MOVE.split()[1:]], status=9)
     mac.check_run()

@@ -32,7 +32,7 @@ MANY = 8
 
 def crew(home: Path, *tasks: tuple[str, ...]) -> list[list[str]]:
     """Run so many processes, all beginning at once; gives what each printed after READY."""
-    env = {**os.environ, "PYTHONPATH": str(CREW.parent.parent)}
+    env = {**os.environ, "PYTHONPATH": str(CREW.parents[2])}
     processes = [
         subprocess.Popen(
             [sys.executable, str(CREW), str(home), *task],
