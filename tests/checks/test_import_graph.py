@@ -9,6 +9,8 @@ from pathlib import Path
 import grimp
 import pytest
 
+pytestmark = pytest.mark.external  # grimp comes with the full `test` extra
+
 ROOT = Path(__file__).parents[2]
 
 MAX_EXCEPTIONS = 8
