@@ -94,6 +94,7 @@ def test_scripts_install_nothing_without_hashes() -> None:
     ("folder", "lock"),
     [
         ("tests/harness/peers", "bun.lock"),
+        ("tests/harness/peers/hosts", "bun.lock"),
         ("tests/harness/peers/loaders", "bun.lock"),
         ("tests/addons/integrations/versions", "bun.lock"),
         ("benchmarks", "package-lock.json"),
