@@ -92,6 +92,37 @@ def test_a_later_file_wins_key_by_key_and_a_table_replaces() -> None:
     assert manifest.origin("A", "default") == ["root/factorywager.toml:5:1", "factorywager.toml:2:1"]
 
 
+@pytest.mark.parametrize(
+    ("earlier", "later", "expected"),
+    [
+        ('["A", "B"]', '{ exclude = ["B"] }', ["A"]),
+        ('["A", "B"]', '{ include = ["C"] }', ["C"]),
+        ('["A"]', '{ tags = ["t"] }', ["A", "C"]),
+        ("[]", '{ tags = ["t"] }', ["C"]),
+        ('{ tags = ["t"], exclude = ["B"] }', '["B"]', ["B"]),
+    ],
+)
+def test_a_scope_may_be_an_array_in_one_file_and_a_table_in_another(
+    earlier: str, later: str, expected: list[str]
+) -> None:
+    declarations = '[project]\nname = "p"\n[secrets]\nA = {}\nB = {}\nC = { tags = ["t"] }\n'
+    manifest = _manifest(
+        f"{declarations}[scopes]\nweb = {earlier}\n", ("app/factorywager.toml", "project", f"[scopes]\nweb = {later}\n")
+    )
+    assert manifest.scopes == {"web": expected}
+
+
+def test_an_undeclared_name_in_an_inherited_scope_array_is_reported() -> None:
+    manifest, problems = _compiled(
+        ("root.toml", "project", '[project]\nname = "p"\n[secrets]\nA = {}\n[scopes]\nweb = ["A", "X"]\n'),
+        ("app.toml", "project", '[scopes]\nweb = { exclude = ["A"] }\n'),
+    )
+    assert manifest is None
+    assert [(each.place.file, each.place.line, each.message) for each in problems] == [
+        ("root.toml", 6, "X is not declared")
+    ]
+
+
 def test_a_local_file_personalises_and_weakens_nothing() -> None:
     base = (
         "factorywager.toml",

@@ -406,11 +406,19 @@ class _CrossFileChecker:
         return _locate(self._layers, path)
 
 
+def _shorten_scope_path(layer: ManifestLayer, path: TomlPath) -> TomlPath:
+    """Return the scope's own path in place of its ``include``, if this file writes the scope as an array."""
+    match path:
+        case ("scopes", name, "include") if isinstance(layer.tree.values.get("scopes", {}).get(name), list):
+            return path[:2]
+    return path
+
+
 def _locate(layers: Sequence[ManifestLayer], path: TomlPath) -> FilePlace:
     """The place where the strongest file sets this, or the nearest table above it."""
     for size in range(len(path), 0, -1):
         for layer in reversed(layers):
-            place: FilePlace | None = layer.tree.places.get(path[:size])
+            place: FilePlace | None = layer.tree.places.get(_shorten_scope_path(layer, path[:size]))
             if place is not None:
                 return place
     return FilePlace(layers[-1].tree.file if layers else "factorywager.toml")

@@ -108,6 +108,8 @@ def merge_layers(
                 for inner, value in table.items():
                     tables[name].setdefault(inner, {})
                     before = tables[name][inner]
+                    if isinstance(before, list):  # a scope's short form
+                        before = {"include": before}
                     if name == "sources" and not value.keys().isdisjoint(("path", "command")):
                         merged.directories[f"sources.{inner}"] = layer.directory
                     tables[name][inner] = {**before, **value} if isinstance(value, Mapping) else value
