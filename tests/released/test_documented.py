@@ -74,7 +74,7 @@ def test_every_difference_has_a_reason_and_every_reason_is_needed() -> None:
 
 
 def test_every_reason_is_documented() -> None:
-    page = " ".join((ROOT / "docs/reference/compatibility.md").read_text().split())
+    page = " ".join((ROOT / "tests/released/README.md").read_text().split())
     assert [reason for reason in REASONS if reason not in page] == []
 
 

@@ -22,7 +22,7 @@ RECORDED: Final = {
     commit: json.loads(Path(__file__).with_name(commit).joinpath("sessions.json").read_text()) for commit in RELEASES
 }
 
-# Where the releases contradict each other, the one whose results are kept.  compatibility.md gives the reasons.
+# Where the releases contradict each other, the one whose results are kept. README.md gives the reasons.
 KEPT: Final = {
     ("README: migrate, then read from anywhere", OUTSIDE): "6cf2ae4",
     ("README: migrate, then read from anywhere", INSIDE): "5e5f8d5",

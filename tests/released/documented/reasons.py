@@ -8,7 +8,7 @@ _OLD: Final = "^(6cf2ae4|a3c7766) .*"
 _SHARED: Final = r"com\.factorywager\.cli/"
 _DATABASE: Final = "database-(host|port|user|name)"
 
-# Each key is the text in docs/reference/compatibility.md that explains a difference.  The patterns match
+# Each key is the text in tests/released/README.md that explains a difference.  The patterns match
 # ``COMMIT SCRIPT PLACE LINE``, where LINE is from ``differences.json``.
 REASONS: Final = {
     "`set key` in a project": [rf"{_OLD} inside a project (-  {_SHARED}|\+  local\.shop/)"],
