@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 import subprocess
 import zipfile
+from functools import cache
 from pathlib import Path
 
 import pytest
 
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.registry import FAMILIES, NAMES, load
+from factorywager.cli.registry import NAMES, load
 from harness.pages import manual
 from harness.parts import require
 
@@ -49,6 +50,7 @@ def test_mandoc_has_nothing_to_correct(name: str) -> None:
     assert _run(mandoc, "-T", "lint", "-W", "warning", str(manual.DIRECTORY / name)) == ""
 
 
+@cache
 def _shown(name: str) -> str:
     """A page as `man` shows it: without backspaces."""
     (groff,) = require("groff")
@@ -60,10 +62,13 @@ def _shown(name: str) -> str:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_page_shows_what_the_help_shows(name: str) -> None:
-    page = " ".join(_shown(f"factorywager-{name.replace(' ', '-')}.1").split())
+def test_a_section_shows_what_the_help_shows(name: str) -> None:
+    section = re.search(rf"^   fw {name}\n(.*?)^ {{0,3}}\S", _shown("factorywager.1"), re.M | re.S)
+    assert section is not None
+    page = " ".join(section[1].split())
     assert f"fw {name} [OPTIONS]" in page
-    for field in load(name).Options.FIELDS:
+    common = {field.name for field in CommonOptions.FIELDS}
+    for field in (each for each in load(name).Options.FIELDS if each.name not in common):
         for flag in field.flags or (str(field.metavar),):
             assert flag in page
         assert " ".join(field.help.replace("…", "...").replace("`", "").split()) in page
@@ -78,11 +83,10 @@ def test_the_overview_names_every_command() -> None:
 
 
 @pytest.mark.long
-def test_the_wheel_has_a_page_for_every_command(wheel: Path, tmp_path: Path) -> None:
+def test_the_wheel_has_one_page_under_both_names(wheel: Path) -> None:
     names = zipfile.ZipFile(wheel).namelist()
     pages = {name.rpartition("/")[2] for name in names if ".data/data/share/man/man1/" in name}
-    wanted = {f"factorywager-{name.replace(' ', '-')}.1" for name in (*NAMES, *FAMILIES)}
-    assert pages == wanted | {"factorywager.1", "fw.1"}
+    assert pages == {"factorywager.1", "fw.1"}
 
 
 @pytest.mark.long
@@ -98,4 +102,4 @@ def test_man_finds_them_where_the_wheel_puts_them(installed: Path) -> None:
         env={"PATH": "/usr/bin:/bin", "MANWIDTH": "80", "LC_ALL": "C.UTF-8"},
     )
     assert (done.returncode, done.stderr) == (0, "")
-    assert "vault init" in done.stdout
+    assert "audit verify" in done.stdout

@@ -1,7 +1,8 @@
-"""docs/man: the manual pages, made from the typed options, the commands' docstrings and the tables of docs/reference.
+"""docs/man: the manual page, made from the typed options, the commands' docstrings and the tables of docs/reference.
 
-The wheel carries them to ``share/man/man1`` (`pyproject.toml`).  They are kept in the repository, because a build from
-source has none of the packages that the commands import.
+All commands share one page, because pipx prints a line for each page that it installs.  The wheel carries it to
+``share/man/man1`` (`pyproject.toml`).  It is kept in the repository, because a build from source has none of the
+packages that the commands import.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Final
 
 from factorywager import __version__
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import FAMILIES, GROUPS, NAMES, load
+from factorywager.cli.registry import GROUPS, load
 
 ROOT: Final = Path(__file__).parents[3]
 DIRECTORY: Final = ROOT / "docs" / "man"
@@ -29,9 +30,7 @@ _TWO_COLUMNS: Final = re.compile(r"^(\S.*?)   +(\S.*)$")
 
 def pages() -> dict[str, str]:
     """The text of each page by its file's name, with an empty date."""
-    made = {f"{_PROGRAM}.1": _overview(), "fw.1": f".so man1/{_PROGRAM}.1\n"}
-    made |= {_file(family): _family(family) for family in sorted(FAMILIES)}
-    return made | {_file(name): _command(name) for name in NAMES}
+    return {f"{_PROGRAM}.1": _page(), "fw.1": f".so man1/{_PROGRAM}.1\n"}
 
 
 def undated(page: str) -> str:
@@ -40,7 +39,7 @@ def undated(page: str) -> str:
 
 
 def write() -> None:
-    """Write the pages that differ, with today's date; remove those of commands that are gone."""
+    """Write the pages that differ, with today's date; remove any others."""
     DIRECTORY.mkdir(exist_ok=True)
     made = pages()
     for path in DIRECTORY.iterdir():
@@ -62,63 +61,25 @@ def escaped(text: str) -> str:
     return re.sub(r"^(?=\.)", r"\\&", text, flags=re.M)
 
 
-def _file(name: str) -> str:
-    return f"{_PROGRAM}-{name.replace(' ', '-')}.1"
-
-
-def _head(name: str, summary: str) -> str:
-    title = f"{_PROGRAM}-{name.replace(' ', '-')}" if name else _PROGRAM
+def _head() -> str:
     version = __version__.partition(".dev")[0]
     return (  # names are copied from a page, so there are no hyphens in them
-        f'.TH {title.upper()} 1 "" "FactoryWager {version}" "FactoryWager"\n.nh\n.ad l\n'
-        f".SH NAME\n{escaped(title)} \\- {escaped(summary)}\n"
+        f'.TH {_PROGRAM.upper()} 1 "" "FactoryWager {version}" "FactoryWager"\n.nh\n.ad l\n'
+        f".SH NAME\n{_PROGRAM}, fw \\- {escaped(_ABOUT)}\n"
     )
-
-
-def _summary(name: str) -> str:
-    return next(group[name] for group in GROUPS.values() if name in group)
 
 
 def _command(name: str) -> str:
     command = load(name)
     own = [field for field in command.Options.FIELDS if field.name not in _SHARED]
     arguments = [field for field in own if not field.flags]
-    options = [field for field in own if field.flags]
-    parts = [_head(name, _summary(name)), ".SH SYNOPSIS\n", _synopsis(name, arguments)]
-    parts += [".SH DESCRIPTION\n", _paragraphs(command.__doc__ or "")]
-    if arguments:
-        parts += [".SH ARGUMENTS\n", *map(_field, arguments)]
-    if options:
-        parts += [".SH OPTIONS\n", *map(_field, options)]
-    parts += [
-        ".SH COMMON OPTIONS\n",
-        *map(_field, CommonOptions.FIELDS),
-        _item("\\fB\\-h\\fP, \\fB\\-\\-help\\fP", "show help for this command"),
-    ]
-    family = name.partition(" ")[0]
-    others = [other for other in NAMES if other != name and " " in other and other.startswith(family + " ")]
-    parts += [".SH EXIT STATUS\n", escaped("0 on success. For other statuses, see "), "\n.BR factorywager (1).\n"]
-    parts += [".SH SEE ALSO\n", _see(["", *others])]
-    return "".join(parts)
+    description = _paragraphs(command.__doc__ or "")
+    parts = [f".SS {escaped(f'fw {name}')}\n", _synopsis(name, arguments), ".PP\n", description]
+    return "".join([*parts, *map(_field, arguments), *(_field(field) for field in own if field.flags)])
 
 
-def _family(family: str) -> str:
-    members = [name for name in NAMES if name.startswith(f"{family} ")]
-    return "".join(
-        [
-            _head(family, FAMILIES[family]),
-            ".SH SYNOPSIS\n",
-            f".B fw {family}\n.I COMMAND\n.RI [ OPTIONS ]\n",
-            ".SH COMMANDS\n",
-            *(_item(f"\\fB{escaped(name)}\\fP", escaped(_summary(name))) for name in members),
-            ".SH SEE ALSO\n",
-            _see(["", *members]),
-        ]
-    )
-
-
-def _overview() -> str:
-    parts = [_head("", _ABOUT), ".SH SYNOPSIS\n"]
+def _page() -> str:
+    parts = [_head(), ".SH SYNOPSIS\n"]
     parts += [f".B fw\n.I COMMAND\n.RI [ OPTIONS ]\n.br\n.B {_PROGRAM}\n.I COMMAND\n.RI [ OPTIONS ]\n"]
     parts += [".SH DESCRIPTION\n", _paragraphs(_DESCRIPTION), ".SH COMMANDS\n"]
     for title, group in GROUPS.items():
@@ -129,9 +90,9 @@ def _overview() -> str:
         "These options can go before or after the command name.\n",
         *map(_field, CommonOptions.FIELDS),
     ]
+    parts += [".SH COMMAND REFERENCE\n", *(_command(name) for group in GROUPS.values() for name in group)]
     parts += [".SH EXIT STATUS\n", *(_item(status, text) for status, text in _statuses())]
     parts += [".SH ENVIRONMENT\n", *(_item(names, text) for names, text in _variables())]
-    parts += [".SH SEE ALSO\n", _see([*sorted(FAMILIES), *(name for name in NAMES if " " not in name)])]
     return "".join(parts)
 
 
@@ -140,7 +101,7 @@ FactoryWager keeps your development secrets in the system keyring (Secret Servic
 Credential Manager on Windows) or in an encrypted vault, instead of `.env` files.  It shares its keyring entries with
 `Bun.secrets`.
 
-`fw` and `factorywager` are the same command.  Run `fw help COMMAND` for details on a command.  To enter a secret, pipe
+`fw` and `factorywager` are the same command.  `fw help COMMAND` prints one command's part of this page.  To enter a secret, pipe
 it in or type it at the hidden prompt.  Data is written to standard output, and messages to standard error.
 """
 
@@ -162,11 +123,6 @@ def _field(field: OptionField) -> str:
 
 def _item(tag: str, text: str) -> str:
     return f".TP\n{tag}\n{text}\n"
-
-
-def _see(names: Iterable[str]) -> str:
-    titles = [f"{_PROGRAM}-{name.replace(' ', '-')}" if name else _PROGRAM for name in names]
-    return ",\n".join(f".BR {escaped(title)} (1)" for title in titles).replace(",\n", " ,\n") + "\n"
 
 
 def _paragraphs(text: str) -> str:
