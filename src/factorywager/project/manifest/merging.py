@@ -106,13 +106,9 @@ def merge_layers(
                         merged.origins.setdefault((ALL_DECLARATIONS, key), []).append(layer.tree.place((name, key)))
             else:
                 for inner, value in table.items():
-                    tables[name].setdefault(inner, {})
-                    before = tables[name][inner]
-                    if isinstance(before, list):  # a scope's short form
-                        before = {"include": before}
                     if name == "sources" and not value.keys().isdisjoint(("path", "command")):
                         merged.directories[f"sources.{inner}"] = layer.directory
-                    tables[name][inner] = {**before, **value} if isinstance(value, Mapping) else value
+                    tables[name][inner] = _merge_table(tables[name].get(inner, {}), value)
         merged.add_service(layer.tree.values.get("project", {}))
         if layer.role != "user":
             for secret, table in layer.tree.values.get("secrets", {}).items():
@@ -124,6 +120,13 @@ def is_imported(layer: ManifestLayer, name: str) -> bool:
     """Whether a file's ``[dotenv]`` table applies to one of its declarations.  That value is the folder's own."""
     table = layer.tree.values.get("dotenv")
     return table is not None and ("variables" not in table or name in table["variables"])
+
+
+def _merge_table(earlier: Mapping[str, Any] | list[str], later: Mapping[str, Any] | list[str]) -> object:
+    """Merge two tables key by key.  A list is a scope's short form: its ``include``, and nothing else."""
+    if isinstance(later, list):
+        return later
+    return {"include": earlier, **later} if isinstance(earlier, list) else {**earlier, **later}
 
 
 def _check_user_tables(layer: ManifestLayer) -> Iterator[ManifestProblem]:
