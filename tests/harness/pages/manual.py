@@ -101,8 +101,8 @@ FactoryWager keeps your development secrets in the system keyring (Secret Servic
 Credential Manager on Windows) or in an encrypted vault, instead of `.env` files.  It shares its keyring entries with
 `Bun.secrets`.
 
-`fw` and `factorywager` are the same command.  `fw help COMMAND` prints one command's part of this page.  To enter a secret, pipe
-it in or type it at the hidden prompt.  Data is written to standard output, and messages to standard error.
+`fw` and `factorywager` are the same command.  `fw help COMMAND` prints one command's part of this page.  To enter a
+secret, pipe it in or type it at the hidden prompt.  Data is written to standard output, and messages to standard error.
 """
 
 
