@@ -60,7 +60,7 @@ def check(read: Callable[[bytes, str], list[FoundValue]], raw: bytes) -> bool:
         read: takes the bytes and the file's name.
     """
     try:
-        founds = read(raw, "the file")
+        found_values = read(raw, "the file")
     except (CorruptError, TooLongError, AuthenticationError) as caught:
         message = caught.message
     else:
@@ -68,8 +68,8 @@ def check(read: Callable[[bytes, str], list[FoundValue]], raw: bytes) -> bool:
     if message is not None:
         assert message.startswith("the file")
         return False
-    assert len({found.key for found in founds}) == len(founds)
-    for found in founds:
+    assert len({found.key for found in found_values}) == len(found_values)
+    for found in found_values:
         found.value.encode()
         found.key.encode()
         for place in found.places:

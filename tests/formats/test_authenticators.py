@@ -145,4 +145,4 @@ def test_damaged_exports() -> None:
 def test_a_stored_export_is_still_searched_for_as_it_is_written() -> None:
     whole = parse_members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
     assert whole is not None
-    assert SEED in [found.value for found in whole.founds if found.places]
+    assert SEED in [found.value for found in whole.values if found.places]

@@ -44,10 +44,10 @@ _LINES = st.builds(
 def found_in(text: str) -> FoundValue | None:
     """The one variable of the text, if it has just one."""
     try:
-        founds = by_name("dotenv").read(text.encode(), ".env", {})
+        found_values = by_name("dotenv").read(text.encode(), ".env", {})
     except CorruptError:
         return None
-    return founds[0] if [found.key for found in founds] == ["X"] else None
+    return found_values[0] if [found.key for found in found_values] == ["X"] else None
 
 
 @pytest.mark.long
@@ -70,15 +70,15 @@ def test_node_reads_the_same_line_or_a_remark_says_so(line: str) -> None:
 @pytest.mark.parametrize("comment", ["", " # why"])
 def test_a_value_of_several_lines_in_backticks_is_what_node_reads(value: str, end: str, comment: str) -> None:
     text = f"A=1\nexport KEY=`{value}`{comment}\nDB_PASSWORD=x\n".replace("\n", end)
-    founds = {found.key: found for found in by_name("dotenv").read(text.encode(), ".env", {"HOME": "no"})}
-    assert {key: found.value for key, found in founds.items()} == {"A": "1", "KEY": value, "DB_PASSWORD": "x"}
+    found_values = {found.key: found for found in by_name("dotenv").read(text.encode(), ".env", {"HOME": "no"})}
+    assert {key: found.value for key, found in found_values.items()} == {"A": "1", "KEY": value, "DB_PASSWORD": "x"}
     if end == "\n":
         assert node().ask("dotenv", text) == {"A": "1", "KEY": value, "DB_PASSWORD": "x"}
-    assert founds["KEY"].remarks == (
+    assert found_values["KEY"].remarks == (
         "only Node, Bun and npm's dotenv accept backtick quotes; python-dotenv and docker compose "
         "cannot read this value",
     )
-    after = rewrite_values(text.encode(), [(founds["KEY"], "fw://a/b")])
+    after = rewrite_values(text.encode(), [(found_values["KEY"], "fw://a/b")])
     assert by_name("dotenv").read_values(after, ".env", {}) == {"A": "1", "KEY": "fw://a/b", "DB_PASSWORD": "x"}
 
 
@@ -167,9 +167,9 @@ def test_docker_compose_reads_the_same_or_a_remark_says_so_often(compose: Compos
 def test_docker_compose_reads_what_needs_no_remark(compose: Compose) -> None:
     lines = {**SAME, "REPLACED": "${SINGLE}b", "DEFAULT": "${NOBODY:-x}", "KEPT": "'$HOME'", "LONG": '"one\ntwo"'}
     text = "".join(f"{name}={written}\n" for name, written in lines.items())
-    founds = by_name("dotenv").read(text.encode(), ".env", {})
-    assert not [remark for found in founds for remark in found.remarks if "compose" in remark]
-    assert compose.read(text) == {found.key: found.value for found in founds}
+    found_values = by_name("dotenv").read(text.encode(), ".env", {})
+    assert not [remark for found in found_values for remark in found.remarks if "compose" in remark]
+    assert compose.read(text) == {found.key: found.value for found in found_values}
 
 
 DIFFERENT = {
@@ -228,7 +228,7 @@ def test_git_reads_the_same_option_or_a_remark_says_so(value: str, rest: str) ->
     (git,) = require("git")
     text = f"[s]\n\tx = {value}{rest}\n"
     try:
-        founds = {found.key: found for found in by_name("ini").read(text.encode(), "config", {})}
+        found_values = {found.key: found for found in by_name("ini").read(text.encode(), "config", {})}
     except CorruptError:
         return
     done = subprocess.run(
@@ -238,5 +238,5 @@ def test_git_reads_the_same_option_or_a_remark_says_so(value: str, rest: str) ->
         timeout=60,
         check=False,
     )
-    if done.returncode or done.stdout.decode().removesuffix("\n") != founds["s.x"].value:
-        assert any("git" in remark for remark in founds["s.x"].remarks)
+    if done.returncode or done.stdout.decode().removesuffix("\n") != found_values["s.x"].value:
+        assert any("git" in remark for remark in found_values["s.x"].remarks)

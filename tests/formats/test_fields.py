@@ -105,8 +105,8 @@ FIELDS = {
 
 @pytest.mark.parametrize(("form", "text", "expected"), FIELDS.values(), ids=FIELDS)
 def test_what_the_file_marks_as_a_password_is_one(form: str, text: str, expected: Mapping[str, str]) -> None:
-    founds = registry.by_name(form).read(text.encode(), "any", {})
-    assert {found.key: found.value for found in founds if judge_found_value(found).suspicion} == expected
+    found_values = registry.by_name(form).read(text.encode(), "any", {})
+    assert {found.key: found.value for found in found_values if judge_found_value(found).suspicion} == expected
 
 
 @pytest.mark.parametrize(
@@ -119,9 +119,9 @@ def test_what_the_file_marks_as_a_password_is_one(form: str, text: str, expected
 )
 def test_comments_and_last_commas_are_ordinary(text: str) -> None:
     form, raw = registry.by_name("json"), text.encode()
-    founds = form.read(raw, "appsettings.json", {})
-    assert {found.key: found.value for found in founds} == {"a": "x//y", "b[0]": "/*", "b[1]": "*/"}
-    after = rewrite_values(raw, [(found, REFERENCE) for found in founds])
+    found_values = form.read(raw, "appsettings.json", {})
+    assert {found.key: found.value for found in found_values} == {"a": "x//y", "b[0]": "/*", "b[1]": "*/"}
+    after = rewrite_values(raw, [(found, REFERENCE) for found in found_values])
     assert set(form.read_values(after, "appsettings.json", {}).values()) == {REFERENCE}
     assert after.decode().count("//") == text.count("//") - 1 + 3
 
@@ -194,7 +194,7 @@ def test_a_login_in_a_list_is_called_by_its_title_or_its_site(command: CommandLi
 
 def test_a_field_that_the_user_names() -> None:
     form = registry.with_secret_fields(registry.by_name("json"), ["Llave"])
-    founds = form.read(b'{"a": {"llave": "x"}, "b": "y"}', "any", {})
-    assert [found.key for found in founds if judge_found_value(found).suspicion] == ["a.llave"]
+    found_values = form.read(b'{"a": {"llave": "x"}, "b": "y"}', "any", {})
+    assert [found.key for found in found_values if judge_found_value(found).suspicion] == ["a.llave"]
     with pytest.raises(CorruptError, match="column or field was not found"):
         form.read(b'{"a": "x"}', "any", {})

@@ -14,13 +14,15 @@ SEED = "JBSWY3DPEHPK3PXP"
 
 def _sort_values(raw: bytes, file: str) -> tuple[dict[str, str], dict[str, str]]:
     """The secrets that `migrate` takes, and the reasons for the values that it cannot take."""
-    founds = detect_format(raw, file).read(raw, file, {})
+    found_values = detect_format(raw, file).read(raw, file, {})
     taken = {
         found.key: found.value
-        for found in founds
+        for found in found_values
         if judge_found_value(found).suspicion and not judge_found_value(found).stays
     }
-    return taken, {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
+    return taken, {
+        found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).stays
+    }
 
 
 def test_bitwarden() -> None:

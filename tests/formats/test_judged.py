@@ -74,10 +74,10 @@ services:
 
 
 def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
-    founds = _read("yaml", COMPOSE)
-    assert {found.value for found in founds.values() if judge_found_value(found).suspicion} == {"made-up", "a=b"}
+    found_values = _read("yaml", COMPOSE)
+    assert {found.value for found in found_values.values() if judge_found_value(found).suspicion} == {"made-up", "a=b"}
     changed = rewrite_values(
-        COMPOSE.encode(), [(one, "fw://s/n") for one in founds.values() if judge_found_value(one).suspicion]
+        COMPOSE.encode(), [(one, "fw://s/n") for one in found_values.values() if judge_found_value(one).suspicion]
     )
     assert yaml.safe_load(changed)["services"]["web"] == {
         "environment": ["DB_PASSWORD=fw://s/n", "LOG=debug", "API_TOKEN=fw://s/n"],
@@ -87,15 +87,15 @@ def test_a_name_in_front_of_its_value_is_read_and_stays() -> None:
 
 def test_the_same_in_json_and_toml() -> None:
     text = json.dumps({"Env": ["DB_PASSWORD=made-up", "LOG=debug", "bWFkZS11cA=="]})
-    founds = _read("json", text)
+    found_values = _read("json", text)
     changed = rewrite_values(
-        text.encode(), [(one, 'x"y') for one in founds.values() if judge_found_value(one).suspicion]
+        text.encode(), [(one, 'x"y') for one in found_values.values() if judge_found_value(one).suspicion]
     )
     assert json.loads(changed) == {"Env": ['DB_PASSWORD=x"y', "LOG=debug", "bWFkZS11cA=="]}
     text = 'env = ["DB_PASSWORD=made-up", "LOG=debug"]\n'
-    founds = _read("toml", text)
+    found_values = _read("toml", text)
     changed = rewrite_values(
-        text.encode(), [(one, 'x"y') for one in founds.values() if judge_found_value(one).suspicion]
+        text.encode(), [(one, 'x"y') for one in found_values.values() if judge_found_value(one).suspicion]
     )
     assert tomllib.loads(changed.decode()) == {"env": ['DB_PASSWORD=x"y', "LOG=debug"]}
 
@@ -127,21 +127,27 @@ def test_a_name_in_the_next_member_is_read(form: str, text: str) -> None:
     ],
 )
 def test_a_tag_of_yaml_is_an_instruction(text: str) -> None:
-    founds = _read("yaml", text).values()
-    assert founds
-    for found in founds:
+    found_values = _read("yaml", text).values()
+    assert found_values
+    for found in found_values:
         assert judge_found_value(found).stays
         assert judge_found_value(found).suspicion is None
 
 
 def test_a_value_that_comes_from_the_environment_stays() -> None:
-    founds = _read(
+    found_values = _read(
         "dotenv", "A_TOKEN=${OUTER}\nB_TOKEN=x${A_TOKEN}\nC_TOKEN=${OUTER:-d}\nD_TOKEN=${D_TOKEN}\n", OUTER="o"
     )
-    assert [key for key, found in founds.items() if judge_found_value(found).stays] == ["A_TOKEN", "C_TOKEN", "D_TOKEN"]
-    founds = _read("npmrc", "//r/:_authToken=${NPM_TOKEN}\n//s/:_authToken=a\\${NPM_TOKEN}\n", NPM_TOKEN="made-up")
-    assert founds['"//r/:_authToken"'].origin is not None
-    assert founds['"//s/:_authToken"'].origin is None
+    assert [key for key, found in found_values.items() if judge_found_value(found).stays] == [
+        "A_TOKEN",
+        "C_TOKEN",
+        "D_TOKEN",
+    ]
+    found_values = _read(
+        "npmrc", "//r/:_authToken=${NPM_TOKEN}\n//s/:_authToken=a\\${NPM_TOKEN}\n", NPM_TOKEN="made-up"
+    )
+    assert found_values['"//r/:_authToken"'].origin is not None
+    assert found_values['"//s/:_authToken"'].origin is None
 
 
 def test_a_secret_that_stands_in_a_default_is_one_and_stays() -> None:
@@ -173,16 +179,16 @@ spec: {data: [{secretKey: password, remoteRef: {key: prod/db}}]}
 
 
 def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
-    founds = {found.key: found for found in by_name("yaml").read(MANIFESTS.encode(), "all.yaml", {})}
+    found_values = {found.key: found for found in by_name("yaml").read(MANIFESTS.encode(), "all.yaml", {})}
     taken = {
         key: found.value
-        for key, found in founds.items()
+        for key, found in found_values.items()
         if judge_found_value(found).suspicion and not judge_found_value(found).stays
     }
     assert taken == {"[0].data.password": "hunter2", "[1].items[1].data.password": "aHVudGVyMg=="}
     stays = {
         key
-        for key, found in founds.items()
+        for key, found in found_values.items()
         if judge_found_value(found).stays and not key.endswith(("kind", "apiVersion"))
     }
     assert stays == {
@@ -192,5 +198,7 @@ def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
         "[2].spec.encryptedData.password",
     }
     assert all(
-        judge_found_value(founds[f"[{number}].{each}"]).stays for number in range(4) for each in ("kind", "apiVersion")
+        judge_found_value(found_values[f"[{number}].{each}"]).stays
+        for number in range(4)
+        for each in ("kind", "apiVersion")
     )

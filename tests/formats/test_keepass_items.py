@@ -91,36 +91,36 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def founds(database: Path) -> dict[str, FoundValue]:
+def found_values(database: Path) -> dict[str, FoundValue]:
     return {found.key: found for found in keepass.unlock(database.read_bytes(), database.name, "pw")}
 
 
 @pytest.mark.parametrize("title", RESOLVED)
-def test_a_password_is_what_keepassxc_shows(title: str, database: Path, founds: dict[str, FoundValue]) -> None:
-    found = founds[f"{title}.Password"]
+def test_a_password_is_what_keepassxc_shows(title: str, database: Path, found_values: dict[str, FoundValue]) -> None:
+    found = found_values[f"{title}.Password"]
     assert (found.value + "\n", found.origin) == (_run_cli("show", "-q", "-a", "Password", database, title), None)
 
 
 @pytest.mark.parametrize("title", UNRESOLVED)
-def test_a_password_without_a_fixed_value_is_skipped(title: str, founds: dict[str, FoundValue]) -> None:
-    judgement = judge_found_value(founds[f"{title}.Password"])
+def test_a_password_without_a_fixed_value_is_skipped(title: str, found_values: dict[str, FoundValue]) -> None:
+    judgement = judge_found_value(found_values[f"{title}.Password"])
     assert judgement.stays
     assert UNRESOLVED[title][1] in judgement.why_not
 
 
 @pytest.mark.parametrize("title", SEEDS)
-def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, founds: dict[str, FoundValue]) -> None:
-    codes = OneTimeCodes.read((founds.get(f"{title}.otp") or founds[f'{title}."TOTP Seed"']).value)
+def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, found_values: dict[str, FoundValue]) -> None:
+    codes = OneTimeCodes.read((found_values.get(f"{title}.otp") or found_values[f'{title}."TOTP Seed"']).value)
     before = time.time()
     shown = _run_cli("show", "-q", "--totp", database, title).strip()
     assert shown in {codes.at(moment) for moment in range(int(before), int(time.time()) + 1)}
 
 
 @pytest.mark.parametrize("suffix", NATIVE)
-def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, founds: dict[str, FoundValue]) -> None:
+def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, found_values: dict[str, FoundValue]) -> None:
     argv = [*require("oathtool"), "--totp=sha256", "-d8", "-s60", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
-    assert OneTimeCodes.read(founds[f"native{suffix}.TimeOtp-Secret{suffix}"].value).at(1_700_000_000) == code
+    assert OneTimeCodes.read(found_values[f"native{suffix}.TimeOtp-Secret{suffix}"].value).at(1_700_000_000) == code
 
 
 def test_migrate_stores_or_names_everything(command: CommandLine, database: Path) -> None:

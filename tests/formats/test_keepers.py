@@ -39,13 +39,13 @@ def database() -> bytes:
 
 @pytest.mark.long
 def test_a_keepass_database(database: bytes) -> None:
-    founds = unlock(database, "any.kdbx")
-    stay = {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
+    found_values = unlock(database, "any.kdbx")
+    stay = {found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).stays}
     assert stay == {
         **dict.fromkeys(('"Recycle Bin.Old".UserName', '"Recycle Bin.Old".Password'), "in the recycle bin"),
         "Mail[0].former[0].Password": "a previous version",
     }
-    assert {found.key: found.value for found in founds if found.key not in stay} == {
+    assert {found.key: found.value for found in found_values if found.key not in stay} == {
         '"work.GitHub".UserName': "somebody",
         '"work.GitHub".Password': "hunter2",
         '"work.GitHub".URL': "https://github.com",
@@ -56,7 +56,7 @@ def test_a_keepass_database(database: bytes) -> None:
         "Mail[1].UserName": "two",
         "Mail[1].Password": "second",
     }
-    assert not any(found.places for found in founds)
+    assert not any(found.places for found in found_values)
 
 
 @pytest.mark.long
@@ -193,8 +193,8 @@ def archive(export: bytes, name: str = "export.data") -> bytes:
 
 
 def test_an_export_of_1password() -> None:
-    founds = onepassword.read(archive(json.dumps(EXPORT).encode()), "any.1pux", {})
-    assert {found.key: found.value for found in founds} == {
+    found_values = onepassword.read(archive(json.dumps(EXPORT).encode()), "any.1pux", {})
+    assert {found.key: found.value for found in found_values} == {
         "GitHub.username": "somebody",
         "GitHub.password": "hunter2",
         "GitHub.answer": "blue",
@@ -208,9 +208,9 @@ def test_an_export_of_1password() -> None:
         "archived.Old.password": "still used",
         "deleted.Gone.password": "gone",
     }
-    taken = {found.key for found in founds if judge_found_value(found).suspicion}
+    taken = {found.key for found in found_values if judge_found_value(found).suspicion}
     assert taken >= {"GitHub.password", "API.password", "archived.Old.password", "GitHub.answer"}
-    stay = {found.key: judge_found_value(found).why_not for found in founds if judge_found_value(found).stays}
+    stay = {found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).stays}
     assert stay == {"API.former[0]": "a previous password", "deleted.Gone.password": "the item is deleted"}
 
 

@@ -56,20 +56,22 @@ MISPLACED = {
 
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
 def test_a_secret_is_no_part_of_a_key(form: str, text: str) -> None:
-    founds = read(form, text)
-    assert founds
-    for found in founds:
+    found_values = read(form, text)
+    assert found_values
+    for found in found_values:
         assert not [secret for secret in SECRETS if secret in found.key.replace("%26", "&")]
         assert ("hidden" in found.key) == (HIDDEN in found.remarks)
-    assert len({found.key for found in founds}) == len(founds)
+    assert len({found.key for found in found_values}) == len(found_values)
 
 
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
 def test_keys_stay_when_the_values_go(form: str, text: str) -> None:
-    founds = [found for found in read(form, text) if found.places]
-    after = rewrite_values(text.encode(), [(found, REFERENCE) for found in founds])
+    found_values = [found for found in read(form, text) if found.places]
+    after = rewrite_values(text.encode(), [(found, REFERENCE) for found in found_values])
     values = by_name(form).read_values(after, "the file", {})
-    assert {found.key: values.get(found.key) for found in founds} == dict.fromkeys((f.key for f in founds), REFERENCE)
+    assert {found.key: values.get(found.key) for found in found_values} == dict.fromkeys(
+        (f.key for f in found_values), REFERENCE
+    )
 
 
 # a line that has no name for what stands in it

@@ -25,8 +25,8 @@ SERVICE = ("--service", "com.example.logins")
 
 def _read_secrets(text: str | bytes, file: str = "a.csv") -> dict[str, FoundValue]:
     raw = text.encode() if isinstance(text, str) else text
-    founds = detect_format(raw, file).read(raw, file, {})
-    return {found.title or found.key: found for found in founds if judge_found_value(found).suspicion}
+    found_values = detect_format(raw, file).read(raw, file, {})
+    return {found.title or found.key: found for found in found_values if judge_found_value(found).suspicion}
 
 
 def _read_values(text: str | bytes, file: str = "a.csv") -> dict[str, str]:

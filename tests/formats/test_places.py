@@ -32,10 +32,10 @@ SAMPLES = [
 
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
 def test_values_are_what_the_tool_sees(tool: Tool, sample: bytes) -> None:
-    founds = by_name(tool.format).read(sample, "any", {})
-    assert {found.key: found.value for found in founds} == tool.read(sample)
-    assert len({found.key for found in founds}) == len(founds)
-    places = [place for found in founds for place in found.places]
+    found_values = by_name(tool.format).read(sample, "any", {})
+    assert {found.key: found.value for found in found_values} == tool.read(sample)
+    assert len({found.key for found in found_values}) == len(found_values)
+    places = [place for found in found_values for place in found.places]
     assert places
     for one, other in zip(sorted(places), sorted(places)[1:], strict=False):
         assert one.begin <= one.end <= other.begin
@@ -65,8 +65,8 @@ def test_what_is_written_is_what_the_tool_reads_often(tool: Tool, data: st.DataO
 
 def check_rewriting(tool: Tool, data: st.DataObject) -> None:
     sample = data.draw(st.sampled_from(tool.samples))
-    founds = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
-    found = data.draw(st.sampled_from(founds), label="found")
+    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
+    found = data.draw(st.sampled_from(found_values), label="found")
     text = data.draw(TEXT, label="text")
     if not tool.holds(found.key, text):
         with pytest.raises(ArgumentValueError) as caught:
@@ -74,7 +74,7 @@ def check_rewriting(tool: Tool, data: st.DataObject) -> None:
         assert caught.value.message.startswith(("cannot write a value with", "cannot write a value containing"))
         return
     changed = rewrite_values(sample, [(found, text)])
-    dependent = [one.key for one in founds if any("changes with it" in remark for remark in one.remarks)]
+    dependent = [one.key for one in found_values if any("changes with it" in remark for remark in one.remarks)]
     before, after = (_without(values, found.key, *dependent) for values in (tool.read(sample), tool.read(changed)))
     assert after == before
     assert tool.read(changed).get(found.key, "") == text
@@ -97,8 +97,10 @@ def _between(sample: bytes, found: FoundValue) -> list[tuple[int, int]]:
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
 def test_all_values_at_once(tool: Tool, sample: bytes) -> None:
     """What a migration does: references for all, then nothing for all; and the same text again restores the file."""
-    founds = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
+    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
     for text in (REFERENCE, ""):
-        after = tool.read(rewrite_values(sample, [(found, text) for found in founds]))
-        assert {found.key: after.get(found.key, "") for found in founds} == dict.fromkeys([f.key for f in founds], text)
+        after = tool.read(rewrite_values(sample, [(found, text) for found in found_values]))
+        assert {found.key: after.get(found.key, "") for found in found_values} == dict.fromkeys(
+            [f.key for f in found_values], text
+        )
     assert rewrite_values(sample, []) == sample

@@ -32,8 +32,8 @@ def test_the_program_reads_what_is_read_here(program: Program, place: Place) -> 
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()
     told = program.read(place, raw)
     assert all(told.values())
-    founds = [found for found in by_name(program.format).read(raw, "any", {}) if found.key in told]
-    assert {found.key: found.value for found in founds} == told
+    found_values = [found for found in by_name(program.format).read(raw, "any", {}) if found.key in told]
+    assert {found.key: found.value for found in found_values} == told
 
 
 @pytest.mark.long
@@ -42,9 +42,9 @@ def test_the_program_reads_what_is_written_here(program: Program, place: Place) 
     """Text by text for all of its secrets at once: what a migration does, and what an undone one would."""
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()
     secrets = program.read(place, raw)
-    founds = [found for found in by_name(program.format).read(raw, "any", {}) if found.key in secrets]
+    found_values = [found for found in by_name(program.format).read(raw, "any", {}) if found.key in secrets]
     for text in program.texts:
-        changed = rewrite_values(raw, [(found, text) for found in founds])
+        changed = rewrite_values(raw, [(found, text) for found in found_values])
         assert program.read(place, changed) == dict.fromkeys(secrets, text)
 
 

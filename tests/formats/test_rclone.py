@@ -14,8 +14,8 @@ from harness.command_line import CommandLine
 @pytest.mark.parametrize("written", ["YWFhYWFhYWFhYWFhYWFhYXMaGgIlEQ", "YmJiYmJiYmJiYmJiYmJiYp3gcEWbAw"])
 def test_a_password_is_what_rclone_sends(written: str) -> None:
     raw = f"[dav]\ntype = webdav\npass = {written}\n[x]\ntype = drive\nsecret = {written}\n".encode()
-    founds = detect_format(raw, "rclone.conf").read(raw, "rclone.conf", {})
-    assert {found.key: found.value for found in founds if judge_found_value(found).suspicion} == {
+    found_values = detect_format(raw, "rclone.conf").read(raw, "rclone.conf", {})
+    assert {found.key: found.value for found in found_values if judge_found_value(found).suspicion} == {
         "dav.pass": "potato",
         "x.secret": written,
     }

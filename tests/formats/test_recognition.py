@@ -259,10 +259,10 @@ def test_a_file_that_is_one_secret_is_stored_whole(made: str) -> None:
 def test_a_script_of_windows_has_no_carriage_returns() -> None:
     text = "if x; then\n  export A=one\nfi\ncat <<E\nB=no\nE\nC='two' # why\nD=thr\\\nee\n"
     form = registry.by_name("shell")
-    founds = {found.key: found for found in form.read(text.replace("\n", "\r\n").encode(), "x.sh", {})}
-    assert {key: found.value for key, found in founds.items()} == {"A": "one", "C": "two", "D": "three"}
-    assert all(found.places for found in founds.values())
-    assert any("Windows line ending" in remark for remark in founds["A"].remarks)
+    found_values = {found.key: found for found in form.read(text.replace("\n", "\r\n").encode(), "x.sh", {})}
+    assert {key: found.value for key, found in found_values.items()} == {"A": "one", "C": "two", "D": "three"}
+    assert all(found.places for found in found_values.values())
+    assert any("Windows line ending" in remark for remark in found_values["A"].remarks)
 
 
 def test_databases_and_archives_by_other_names() -> None:

@@ -125,21 +125,21 @@ def test_a_row_that_is_empty_is_none(empty: str) -> None:
     }
 
 
-def secrets(founds: list[FoundValue]) -> dict[str, str]:
-    return {found.key: found.value for found in founds if judge_found_value(found).suspicion}
+def secrets(found_values: list[FoundValue]) -> dict[str, str]:
+    return {found.key: found.value for found in found_values if judge_found_value(found).suspicion}
 
 
 @pytest.mark.parametrize(("text", "expected"), TABLES.values(), ids=TABLES)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_column_with_passwords_is_enough(text: str, expected: Mapping[str, str], encoding: str) -> None:
     raw = text.encode(encoding)
-    founds = registry.by_name("csv").read(raw, "a.csv", {})
-    assert secrets(founds) == expected
-    taken = [found for found in founds if found.key in expected]
+    found_values = registry.by_name("csv").read(raw, "a.csv", {})
+    assert secrets(found_values) == expected
+    taken = [found for found in found_values if found.key in expected]
     after = registry.by_name("csv").read_values(rewrite_values(raw, [(each, REFERENCE) for each in taken]), "a.csv", {})
     assert {key: after[key] for key in expected} == dict.fromkeys(expected, REFERENCE)
     assert {key: value for key, value in after.items() if key not in expected} == {
-        found.key: found.value for found in founds if found.key not in expected
+        found.key: found.value for found in found_values if found.key not in expected
     }
 
 

@@ -55,9 +55,9 @@ def _state(attributes: dict[str, Any], *marks: list[Any]) -> bytes:
 
 
 def _marked(raw: bytes) -> set[str]:
-    founds = detect_format(raw, "terraform.tfstate").read(raw, "terraform.tfstate", {})
-    assert all(not found.places for found in founds)
-    return {found.key.removeprefix("resources[0].instances[0].attributes.") for found in founds if found.secret}
+    found_values = detect_format(raw, "terraform.tfstate").read(raw, "terraform.tfstate", {})
+    assert all(not found.places for found in found_values)
+    return {found.key.removeprefix("resources[0].instances[0].attributes.") for found in found_values if found.secret}
 
 
 @pytest.mark.parametrize(

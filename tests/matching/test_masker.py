@@ -98,7 +98,7 @@ def _holds_for(count: int) -> None:
         seen = _through(with_pauses, pieces, [chance.random() < 0.5 for _ in pieces])
         shown = len(_without_masks(seen)) - len(_without_masks(expected))
         masks = with_pauses.hidden.total()
-        assert 0 <= shown <= masks * (max(each.public for each in texts) + MIN_MASKED_LENGTH - 1)
+        assert 0 <= shown <= masks * (max(each.public_length for each in texts) + MIN_MASKED_LENGTH - 1)
         for each in texts:  # a word may stand in a longer one
             assert each.is_word or each.text in expected or each.text not in seen
 

@@ -86,7 +86,7 @@ class Assignment(NamedTuple):
     Attributes:
         begin, end: of the value, in the data.
         quoted: whether the value is in quotation marks.
-        settled: whether the notation shows that the value belongs to the name; else they only stand beside each other.
+        is_explicit: whether the syntax assigns the value to the name; otherwise the two are only adjacent.
     """
 
     name: str
@@ -94,7 +94,7 @@ class Assignment(NamedTuple):
     begin: int
     end: int
     quoted: bool
-    settled: bool
+    is_explicit: bool
 
 
 def find_name_ends(data: bytes) -> Iterator[int]:
@@ -131,7 +131,7 @@ def parse_assignment(data: bytes, name: str, end: int) -> Assignment | None:
     if data[end : end + 1] == b"=" and _VARIABLE.fullmatch(data, begin, end):
         found = _LINE.match(data, end)
         if found is not None and _BEFORE_A_VARIABLE.search(data[max(0, begin - _LONGEST_BEFORE) : begin]):
-            return _make_assignment(name, found, "whole", settled=True)
+            return _make_assignment(name, found, "whole", is_explicit=True)
     found = _ASSIGNED.match(data, end)
     if found is None:
         return None
@@ -139,14 +139,14 @@ def parse_assignment(data: bytes, name: str, end: int) -> Assignment | None:
     bare = found["bare"]
     if not _fits_context(found, before) or (bare is not None and _ATTRIBUTE.fullmatch(bare)):
         return None
-    settled = found["space"] is None and found["comma"] is None
-    if not settled:
+    is_explicit = found["space"] is None and found["comma"] is None
+    if not is_explicit:
         as_setting = _BEFORE_AN_ARGUMENT if found["comma"] is None else _SETTINGS_CALL
-        settled = as_setting.search(before) is not None
-    return _make_assignment(name, found, found.lastgroup or "" if bare is None else "bare", settled=settled)
+        is_explicit = as_setting.search(before) is not None
+    return _make_assignment(name, found, found.lastgroup or "" if bare is None else "bare", is_explicit=is_explicit)
 
 
-def _make_assignment(name: str, found: re.Match[bytes], group: str, *, settled: bool) -> Assignment | None:
+def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explicit: bool) -> Assignment | None:
     value = found[group]
     if group != "whole":
         value = value.partition(b"\0")[0]  # programs hold strings one after the other
@@ -157,7 +157,7 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, settled: 
     except UnicodeDecodeError:
         return None
     begin = found.start(group)
-    return Assignment(name, text, begin, begin + len(value), group not in ("bare", "whole"), settled)
+    return Assignment(name, text, begin, begin + len(value), group not in ("bare", "whole"), is_explicit)
 
 
 def _fits_context(found: re.Match[bytes], before: bytes) -> bool:

@@ -66,11 +66,11 @@ def entropy(text: str) -> float:
     return -sum(n / len(text) * math.log2(n / len(text)) for n in Counter(text).values())
 
 
-def is_sample(text: str) -> bool:
+def is_sample_token(text: str) -> bool:
     """Whether a token is only a sample of its format: ``ghp_xxxxxxxx``, ``AKIAIOSFODNN7EXAMPLE``."""
     if (azure := _AZURE_KEY.match(text)) is not None:
         text = azure[1]
-    if lookalikes.is_sample(text) or "AAAAAAAA" in text:  # zeros in base64
+    if lookalikes.is_sample_token(text) or "AAAAAAAA" in text:  # zeros in base64
         return True
     tail = text[-16:]
     return entropy(tail) < _SAMPLE_BITS and not tail.startswith("KEY")
@@ -89,7 +89,7 @@ def classify_value(text: str) -> Appearance:
         len(text) < _MIN_LENGTH
         or lookalikes.is_example(text)
         or lookalikes.is_template(text)
-        or lookalikes.is_public(text)
+        or lookalikes.is_public_key_or_hash(text)
     ):
         return Appearance.NOTHING
     appearance = _classify_shape(text)

@@ -104,7 +104,7 @@ CALLS: Final = (
         "password in a call",
         _marks("onnection onnect mysqli PDO Sequelize ldap_bind ftp_login PlainAuth redentials"),
         r"(?P<arguments>[^()\n]{1,400})",
-        least=Appearance.DRAWN,
+        min_appearance=Appearance.DRAWN,
     ),
     CredentialPosition(
         "key in a call",
@@ -125,10 +125,10 @@ CALLS: Final = (
         "key of a client",
         _marks(_CLIENTS, "", ".new", "::new", ".create", ".init"),
         rf"\s?{_KEY}\s?[,)]",
-        least=Appearance.RANDOM,
+        min_appearance=Appearance.RANDOM,
     ),
     CredentialPosition(
-        "key of a client", ("new ",), rf"[A-Z][A-Za-z.]{{1,40}}\(\s?{_KEY}\s?[,)]", least=Appearance.RANDOM
+        "key of a client", ("new ",), rf"[A-Z][A-Za-z.]{{1,40}}\(\s?{_KEY}\s?[,)]", min_appearance=Appearance.RANDOM
     ),
 )
 
@@ -165,14 +165,14 @@ DOCUMENTS: Final = (
         ("user ", "USER "),
         r"[\w.@-]{1,64}[ \t](?P<bare>[^\s]{8,200})(?m:$)",
         before=rf"{_LINE}(?:user|USER) ",
-        least=Appearance.DRAWN,
+        min_appearance=Appearance.DRAWN,
     ),
     CredentialPosition(  # curl's own file
         "password of a login",
         ("user = ", "user="),
         rf"\"?{_LOGIN_NAME}:{_BARE}",
         before=rf"{_LINE}user ?= ?",
-        least=Appearance.DRAWN,
+        min_appearance=Appearance.DRAWN,
     ),
     CredentialPosition(
         "password of a login",
@@ -202,7 +202,7 @@ DOCUMENTS: Final = (
         ('" "', '" * "'),
         r"(?P<bare>[^\s\"]{8,200})\"",
         before=r"(?m:^)\"[\w.@-]{1,64}\" (?:\* )?\"",
-        least=Appearance.DRAWN,
+        min_appearance=Appearance.DRAWN,
     ),
     CredentialPosition("password of a script", ('send "', 'send -- "'), r"(?P<bare>[^\s\"\\]{4,200})\\[rn]\""),
     CredentialPosition(
@@ -218,7 +218,7 @@ DOCUMENTS: Final = (
         tuple(f"/{hook}/" for hook in _HOOKS.split()),
         r"(?:[\w-]{1,60}/){0,3}?(?P<bare>[A-Za-z0-9_-]{16,200})(?![\w.-])",
         before=r"https?://[^\s\"'<>]{3,300}",
-        least=Appearance.RANDOM,
+        min_appearance=Appearance.RANDOM,
     ),
     CredentialPosition(
         "URL with a key",
@@ -259,7 +259,7 @@ def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None
             searched for all marks.
     """
     for number, end in _find_mark_ends(data) if ends is None else ends:
-        for begin, stop in POSITIONS[number].secrets(data, end):
+        for begin, stop in POSITIONS[number].find_secret_spans(data, end):
             yield POSITIONS[number].what, begin, stop
 
 

@@ -11,7 +11,7 @@ from itertools import pairwise
 from typing import Final
 
 from .marked_pattern import MarkedPattern
-from .names import is_plain
+from .names import is_ordinary_value
 from .placeholders import is_placeholder
 from .spelling import is_wordlike
 
@@ -87,7 +87,7 @@ _PUBLISHED_EXAMPLES: Final = (
 )
 
 
-def is_published(text: str) -> bool:
+def is_published_example(text: str) -> bool:
     """Whether this is, or holds, an example that an issuer or a standard prints."""
     return "EXAMPLE" in text or any(each in text for each in _PUBLISHED_EXAMPLES)
 
@@ -156,7 +156,7 @@ _ALTERNATING_MARGIN: Final = 0.15
 def is_example(text: str) -> bool:
     """Whether this is, or holds, an example of a secret, as in documentation and tests."""
     return (
-        is_published(text)
+        is_published_example(text)
         or is_placeholder(text, example=True)
         or _EXAMPLE_WORDS.search(text) is not None
         or _has_only_common_words(text)
@@ -164,11 +164,11 @@ def is_example(text: str) -> bool:
     )
 
 
-def is_sample(text: str) -> bool:
+def is_sample_token(text: str) -> bool:
     """Whether a text of a known shape holds a template or an example."""
     rest = text.partition("://")[2] or text
     return (
-        is_published(text)
+        is_published_example(text)
         or _EXAMPLE_WORDS.search(text) is not None
         or _TEMPLATE.search(rest) is not None
         or is_sequential(text, 0.7)
@@ -182,10 +182,10 @@ def is_template(text: str) -> bool:
 
 def is_code(text: str) -> bool:
     """Whether this may be an expression of a program, a regular expression or a path."""
-    return _CODE.search(text) is not None or is_plain(text) or len(set(text)) == len(text) > _LONGEST_ALPHABET
+    return _CODE.search(text) is not None or is_ordinary_value(text) or len(set(text)) == len(text) > _LONGEST_ALPHABET
 
 
-def is_public(text: str) -> bool:
+def is_public_key_or_hash(text: str) -> bool:
     """Whether this is a public key, a checksum, or the hash of a password."""
     return _PUBLIC.match(text) is not None or _PASSWORD_HASH.match(text) is not None
 

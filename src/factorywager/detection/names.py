@@ -185,6 +185,6 @@ def is_setting(text: str) -> bool:
     return (text.isdigit() and len(text) < 4) or text.startswith(_FOLDERS) or is_file
 
 
-def is_plain(text: str) -> bool:
+def is_ordinary_value(text: str) -> bool:
     """Whether this is a number, a date, a path, a URL, a host, an address or a checksum."""
     return _PLAIN.fullmatch(text) is not None

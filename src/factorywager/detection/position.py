@@ -38,27 +38,33 @@ class CredentialPosition:
         rest: an expression for the text after the mark, with the value in a group ``double``, ``single``, ``back`` or
             ``bare``, or several in a group ``arguments``.  All its repetitions are bounded.
         before: an expression for the text that ends with the mark; if it has the value, ``rest`` has none.
-        least: the least secret look that the value may have.
+        min_appearance: the least secret look that the value may have.
     """
 
     def __init__(
-        self, what: str, marks: tuple[str, ...], rest: str, *, before: str = "", least: Appearance = Appearance.PASSWORD
+        self,
+        what: str,
+        marks: tuple[str, ...],
+        rest: str,
+        *,
+        before: str = "",
+        min_appearance: Appearance = Appearance.PASSWORD,
     ) -> None:
         self.what = what
         self.marks = marks
-        self._rest = rest
-        self._before = before
-        self._least = least
+        self._after_pattern = rest
+        self._before_pattern = before
+        self._min_appearance = min_appearance
 
     @cached_property
     def _expressions(self) -> tuple[re.Pattern[bytes], re.Pattern[bytes] | None]:
-        before = re.compile(rf"(?:{self._before})\Z".encode()) if self._before else None
-        return re.compile(self._rest.encode()), before
+        before = re.compile(rf"(?:{self._before_pattern})\Z".encode()) if self._before_pattern else None
+        return re.compile(self._after_pattern.encode()), before
 
-    def secrets(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
+    def find_secret_spans(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The spans of the credentials that belong to the mark that ends at a position."""
         for at, value in self.values(data, end):
-            if classify_value(value.decode("utf-8", "replace")) >= self._least:
+            if classify_value(value.decode("utf-8", "replace")) >= self._min_appearance:
                 yield at, at + len(value)
                 return
 
@@ -101,7 +107,7 @@ _MEMBER: Final = re.compile(
 
 
 class _KubernetesSecret(CredentialPosition):
-    def secrets(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
+    def find_secret_spans(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The values of the manifest whose kind ends at a position."""
         if data[end : end + 1].isalnum():
             return

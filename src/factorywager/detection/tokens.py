@@ -48,13 +48,13 @@ class TokenKind(NamedTuple):
         return f"{_BEFORE}{self.pattern}(?![A-Za-z0-9_~])"
 
     @property
-    def is_weak(self) -> bool:
+    def has_short_marker(self) -> bool:
         """Whether the issuer's mark is so short that it occurs everywhere."""
         return max(map(len, self.marks)) <= _WEAK_MARK
 
     def is_match(self, text: str) -> bool:
         """Whether a text of this shape is a credential: with a weak mark, words can have the same shape."""
-        if not self.is_weak:
+        if not self.has_short_marker:
             return True
         tail = text[-_RANDOM_TAIL:]
         digits = sum(character.isdigit() for character in tail)
@@ -331,7 +331,7 @@ def identify_token_in_buffer(value: memoryview) -> TokenKind | None:
     if not _any_mark().search(value):
         return None
     for token in TOKENS:
-        marked = not token.is_weak and any(re.search(re.escape(mark.encode()), value) for mark in token.marks)
+        marked = not token.has_short_marker and any(re.search(re.escape(mark.encode()), value) for mark in token.marks)
         if marked and _compile_for_bytes(token.expression).search(value):
             return token
     return None
@@ -340,5 +340,5 @@ def identify_token_in_buffer(value: memoryview) -> TokenKind | None:
 @cache
 def _any_mark() -> re.Pattern[bytes]:
     return re.compile(
-        b"|".join(re.escape(mark.encode()) for token in TOKENS if not token.is_weak for mark in token.marks)
+        b"|".join(re.escape(mark.encode()) for token in TOKENS if not token.has_short_marker for mark in token.marks)
     )

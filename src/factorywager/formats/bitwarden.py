@@ -12,9 +12,9 @@ from typing import Any, Final
 from . import json
 from .document import Document, join_key_path, verify_places
 from .found import FoundValue, ValueOrigin
-from .items import MISSING_ATTACHMENT, mark_seed, title_accounts
+from .items import MISSING_ATTACHMENT, add_accounts_to_titles, mark_seed
 from .json_text import parse_json
-from .nested import get_dict, get_list, get_str, is_one, make_unique_paths
+from .nested import equals_one, get_dict, get_list, get_str, make_unique_paths
 
 name = "bitwarden"
 
@@ -42,7 +42,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     leaves = json.read_leaves(document)
     names = _make_key_namer(document)
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
-    types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and is_one(leaf.value)]
+    types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and equals_one(leaf.value)]
     hidden = {key.removesuffix("type") + "value" for key in types}
     trashed = {leaf.key.rpartition(".")[0] for leaf in leaves if leaf.key.endswith("].deletedDate") and leaf.value}
     found_values = []
@@ -55,7 +55,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             elif _ATTACHMENT.match(leaf.key):
                 found = found._replace(origin=MISSING_ATTACHMENT)
             found_values.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
-    found_values = title_accounts(found_values, names.accounts)
+    found_values = add_accounts_to_titles(found_values, names.accounts)
     return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import describe_indirect_value, mask_substitutions
 from ..detection.marked_pattern import MarkedPattern
-from ..detection.names import classify_name, explains_random_value, is_plain, is_setting
+from ..detection.names import classify_name, explains_random_value, is_ordinary_value, is_setting
 from ..detection.placeholders import is_placeholder
 from ..detection.tokens import TokenKind, identify_token
 from ..model.named_tuple import NamedTuple
@@ -345,7 +345,7 @@ def _find_in_json(key: str, text: str) -> str | None:
     for name, value in islice(list_fields(key, text), _MAX_FIELDS):
         suspicion = find_suspicion(name, value)
         # Names such as "auth" and "cookie" also hold settings: `{"auth": "none"}`.
-        is_word = len(value) < 12 or " " in value or is_plain(value) or not any(map(str.isdigit, value))
+        is_word = len(value) < 12 or " " in value or is_ordinary_value(value) or not any(map(str.isdigit, value))
         has_secret_name = any(mark in name.lower() for mark in ("pass", "secret", "token"))
         if suspicion is not None and (suspicion.reason != "name" or has_secret_name or not is_word):
             return "JSON with a secret"
@@ -450,7 +450,7 @@ def _substitutes_secret(text: str) -> bool:
 
 
 def _is_random(text: str) -> bool:
-    if not _OPAQUE.fullmatch(text) or is_plain(text):
+    if not _OPAQUE.fullmatch(text) or is_ordinary_value(text):
         return False
     digits = sum(character.isdigit() for character in text)
     if digits < 2:

@@ -77,7 +77,7 @@ _NO_NAMES: Final = _names("access key id")  # AWS's lists of keys have nothing e
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)(?:[/?#].*)?", re.DOTALL)
 
 
-def is_password(name: str) -> bool:
+def is_password_name(name: str) -> bool:
     """Whether a column of this name has passwords: ``login_password``, ``Contraseña``."""
     if fold_name(name).rstrip("0123456789") in _PASSWORDS:
         return True
@@ -91,11 +91,13 @@ def strip_decoration(name: str) -> str:
 
 
 def _is_password_column(name: str, *, is_header: bool) -> bool:
-    """Like `is_password`, but also ``CurrentPassword``, and in a known header row ``base station password``."""
+    """Like `is_password_name`, but also ``CurrentPassword``, and in a known header row ``base station password``."""
     name = strip_decoration(name)
     *before, last = [word.lower() for word in _WORD.findall(name)] or [""]
     is_qualified = _QUESTIONS.isdisjoint(before) if is_header else _QUALIFIERS.issuperset(before)
-    return is_password(name) or (last in ("password", "passphrase", "pwd") and is_qualified and is_plain(name))
+    return is_password_name(name) or (
+        last in ("password", "passphrase", "pwd") and is_qualified and looks_like_name(name)
+    )
 
 
 def has_known_words(name: str) -> bool:
@@ -104,7 +106,7 @@ def has_known_words(name: str) -> bool:
     return bool(words) and all(word in _COLUMN_WORDS or (word.isdigit() and len(word) == 1) for word in words)
 
 
-def is_plain(name: str) -> bool:
+def looks_like_name(name: str) -> bool:
     """Whether this looks like a name, and not like a value: letters with spaces, dashes and underscores."""
     letters = unicodedata.normalize("NFC", name).translate({ord(mark): None for mark in " _-"})
     return len(name) <= _MAX_NAME_LENGTH and letters.isalpha()
@@ -121,7 +123,7 @@ def is_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
     names = [strip_decoration(cell.strip()) for cell in cells if cell.strip()]
     if sum(map(has_known_words, names)) * 2 > len(names):
         return True
-    name_count = sum(has_known_words(name) or is_plain(name) for name in names)
+    name_count = sum(has_known_words(name) or looks_like_name(name) for name in names)
     has_password = any(_is_password_column(name, is_header=False) for name in names)
     return has_password and name_count * 2 > len(names) and not any("://" in name for name in names)
 
@@ -132,14 +134,14 @@ class Columns(NamedTuple):
     Attributes:
         names: their names; empty for a column without one that can be shown.
         passwords: those that have passwords.
-        others: those with other facts about a password, such as the name of its field in a page.
+        password_metadata: those with other facts about a password, such as the name of its field in a page.
         title: the one that names the rows; ``None`` if there is none.
         first: the one that names a row without a title and without a site.
     """
 
     names: Sequence[str]
     passwords: frozenset[int]
-    others: frozenset[int]
+    password_metadata: frozenset[int]
     title: int | None
     first: int | None
 
@@ -163,7 +165,7 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
     passwords = frozenset(selected | {at for at, name in enumerate(names) if _is_password_column(name, is_header=True)})
     # any other text is not shown, because it may be a value
     shown = [
-        name if at in passwords or has_known_words(name) or is_plain(strip_decoration(name)) else ""
+        name if at in passwords or has_known_words(name) or looks_like_name(strip_decoration(name)) else ""
         for at, name in enumerate(names)
     ]
     lowered = [name.lower() for name in names]
@@ -231,10 +233,10 @@ def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
     if [cell.strip().lower() for cell in rows[0][1:3]] == ["field", "value"]:
         return begin + 1
     labels = [cell.strip() for cell in _labels(rows[0])]
-    if any(label.startswith(_MARK) and is_password(label.lstrip(_MARK)) for label in labels):
+    if any(label.startswith(_MARK) and is_password_name(label.lstrip(_MARK)) for label in labels):
         return begin
     is_repeated = len(rows) > 1 and len(labels) > 1 and all(_labels(row) == _labels(rows[0]) for row in rows)
-    return begin if is_repeated and any(map(is_password, labels)) else None
+    return begin if is_repeated and any(map(is_password_name, labels)) else None
 
 
 def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
@@ -242,8 +244,8 @@ def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
     values = []
     for at, cell in enumerate(_labels(row)):
         name = cell.strip().lstrip(_MARK).strip()
-        is_secret = cell.strip().startswith(_MARK) or is_password(name)
-        shown = name if is_secret or has_known_words(name) or is_plain(name) else ""
+        is_secret = cell.strip().startswith(_MARK) or is_password_name(name)
+        shown = name if is_secret or has_known_words(name) or looks_like_name(name) else ""
         values.append(LabelledValue(shown, 2 * at + 2, 2 * at + 3, is_secret))
     if len(row) > 1 and len(row) % 2 == 0:
         values.append(LabelledValue("note", len(row) - 1, len(row), secret=False))
@@ -261,7 +263,7 @@ def parse_labelled_lines(text: str) -> list[LabelledValue]:
                 values and values[0].label in _KIND
             ):  # a program wrote it, so a space after the colon is part of the value
                 begin = line.start() + found.end("label") + 1
-            is_secret = is_password(found["label"]) or says_secret(found["label"], found["value"]) is True
+            is_secret = is_password_name(found["label"]) or says_secret(found["label"], found["value"]) is True
             values.append(LabelledValue(found["label"], begin, end, is_secret))
         elif line[0].strip():
             if not values or values[0].label not in _KIND:

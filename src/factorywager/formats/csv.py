@@ -22,7 +22,7 @@ from .columns import (
 )
 from .document import Document, KeyPath, check_value_limits, join_key_path, verify_places
 from .found import FoundValue
-from .items import CARDS, SEEDS, find_account, fold_label, list_secret_labels, mark_seed, title_accounts
+from .items import CARDS, SEEDS, add_accounts_to_titles, find_account, fold_label, list_secret_labels, mark_seed
 from .nested import make_unique_paths
 from .table import Cell, Layout, preview_table, resolve_layout
 
@@ -79,7 +79,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
         rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
-    found_values = title_accounts(found_values, {row: find_account(fields) for row, fields in rows.items()})
+    found_values = add_accounts_to_titles(found_values, {row: find_account(fields) for row, fields in rows.items()})
     return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
@@ -193,7 +193,7 @@ def _iter_column_cells(
     ):
         for column, field in enumerate(row):
             if column != title_column:
-                secret = True if column in columns.passwords else False if column in columns.others else None
+                secret = True if column in columns.passwords else False if column in columns.password_metadata else None
                 yield title, names[column] if column < len(names) else (column,), field, secret
 
 

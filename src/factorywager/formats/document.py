@@ -234,7 +234,7 @@ def join_key_path(parts: Iterable[str | int]) -> str:
     return key
 
 
-def is_long(path: Iterable[str | int]) -> bool:
+def is_key_too_long(path: Iterable[str | int]) -> bool:
     """Whether the key of this path would be longer than `MAX_KEY_LENGTH`."""
     return sum(len(part) if isinstance(part, str) else 1 for part in path) > MAX_KEY_LENGTH
 
@@ -249,7 +249,7 @@ def check_value_limits(path: KeyPath, count: int, document: Document) -> None:
         raise CorruptError(
             f"{document.file}: too many values (the limit is {MAX_VALUES:,})", hint="split the file into smaller ones"
         )
-    if is_long(path):
+    if is_key_too_long(path):
         raise CorruptError(f"{document.file}: a key is longer than {MAX_KEY_LENGTH} characters")
     if any(isinstance(part, str) and has_surrogate(part) for part in path):
         raise CorruptError(f"{document.file}: a key is not valid Unicode (unpaired surrogate)")

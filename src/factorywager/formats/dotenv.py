@@ -85,7 +85,7 @@ class _Line(NamedTuple):
     line: int
     span: tuple[int, int] | None
     unresolved: tuple[str, ...]
-    inner: tuple[str, ...]  # variables of this file that ${…} names
+    file_references: tuple[str, ...]  # variables of this file that ${…} names
     origin: ValueOrigin | None
 
 
@@ -314,8 +314,8 @@ def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     yield from describe_duplicates((line.line for line in lines), "the last one is used", alike=alike)
     if last.unresolved:
         yield f"no value for {describe_variables(last.unresolved)}, so an empty string is used"
-    if last.inner:
-        yield f"the value contains {describe_variables(last.inner)} from this file and changes with it"
+    if last.file_references:
+        yield f"the value contains {describe_variables(last.file_references)} from this file and changes with it"
     if last.span is not None:
         begin, end = last.span
         if text[begin : begin + 1] == "`" and _LINE_BREAK.search(text, begin, end):

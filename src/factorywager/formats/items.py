@@ -50,7 +50,7 @@ def find_account(fields: Mapping[str, str]) -> str:
     return next(filter(None, map(fields.get, _ACCOUNTS)), "")
 
 
-def title_accounts(
+def add_accounts_to_titles(
     found_values: list[FoundValue], accounts: Mapping[KeyPath, str], prefix: str = ""
 ) -> list[FoundValue]:
     """Tell items of the same name apart by their accounts: ``Gmail.alice.password`` for ``Gmail[0].password``.

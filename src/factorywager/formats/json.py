@@ -15,13 +15,13 @@ from .document import (
     KeyPath,
     describe_duplicates,
     group_by_key,
-    is_long,
+    is_key_too_long,
     join_key_path,
     quote_json,
     verify_places,
 )
 from .found import FoundValue
-from .items import title_accounts
+from .items import add_accounts_to_titles
 from .json_items import find_items
 from .json_text import parse_json
 from .nested import (
@@ -29,7 +29,7 @@ from .nested import (
     find_field_labels,
     find_true_paths,
     flatten_values,
-    is_element,
+    is_list_element,
     make_assignment_writer,
     split_assignment,
 )
@@ -86,7 +86,7 @@ def read_leaves(document: Document) -> list[FoundValue]:
         found_values.append(
             FoundValue(key, values[key], line, places, remarks, secret, beside, others=others, title=title)
         )
-    return title_accounts(found_values, items.accounts)
+    return add_accounts_to_titles(found_values, items.accounts)
 
 
 def _text(document: Document, leaf: _Leaf) -> str:
@@ -153,7 +153,7 @@ def _leaves(text: str) -> Iterator[_Leaf]:
             expects_name = False
         elif expects_name:
             path[-1] = json.loads(lexeme)
-        elif lexeme not in ("true", "false", "null") and not is_long(path):
-            is_candidate = lexeme.startswith('"') and is_element(path)
+        elif lexeme not in ("true", "false", "null") and not is_key_too_long(path):
+            is_candidate = lexeme.startswith('"') and is_list_element(path)
             pair = split_assignment(tuple(path), json.loads(lexeme)) if is_candidate else None
             yield _Leaf(tuple(path), *token.span(), None if pair is None else pair[0])

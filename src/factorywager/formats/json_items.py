@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from .columns import is_password
+from .columns import is_password_name
 from .document import KeyPath, join_key_path
 from .items import NOTES, find_account, fold_label, list_secret_labels
 from .names import may_be_secret
@@ -23,7 +23,7 @@ class ExportItems(NamedTuple):
     Attributes:
         titles: by the path of each secret, such as ``GitHub.password``.
         secrets: the paths of the passwords, notes, seeds and card numbers of an export.
-        accounts: see `items.title_accounts`.
+        accounts: see `items.add_accounts_to_titles`.
     """
 
     titles: Mapping[KeyPath, str]
@@ -44,7 +44,9 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
     # the nearest element of a marked value is its field, and the item is around that
     owners = {path: _find_item(_find_item(path[:-1])[:-1]) for path in values if fields.get(path, UNKNOWN).secret}
     passwords = {
-        path: _find_item(path[:-1]) for path in values if path and path not in owners and is_password(str(path[-1]))
+        path: _find_item(path[:-1])
+        for path in values
+        if path and path not in owners and is_password_name(str(path[-1]))
     }
     if not (owners or passwords or any(map(_is_proton_pass, values))):
         return ExportItems({}, frozenset(), {})

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from ..errors import AuthenticationError, CorruptError, TooLongError
 from .document import KeyPath, import_optional, join_key_path
 from .found import FoundValue, ValueOrigin
-from .items import read_attachment, title_accounts
+from .items import add_accounts_to_titles, read_attachment
 from .keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
 from .keepass_seeds import SETTINGS, convert_seed, is_seed
 from .names import redact_keys
@@ -200,7 +200,7 @@ def _read_titled_entries(entries: Sequence[Any], origin: ValueOrigin | None, con
     )
     items = dict(zip(paths, entries, strict=True))
     accounts = {path: content.entries[entry._element].fields.get("UserName", "") for path, entry in items.items()}
-    return title_accounts(list(_read_entries(items, origin, content)), accounts)
+    return add_accounts_to_titles(list(_read_entries(items, origin, content)), accounts)
 
 
 def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, content: _Content) -> Iterator[FoundValue]:

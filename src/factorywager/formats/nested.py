@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from ..detection.names import classify_name as says_secret
 from ..errors import CorruptError
-from .columns import is_password
+from .columns import is_password_name
 from .document import MAX_DEPTH, Document, KeyPath, check_value_limits, has_surrogate, join_key_path
 from .names import make_display_key
 
@@ -61,11 +61,11 @@ def flatten_values(root: Any, document: Document) -> dict[str, str]:
 
 def split_assignment(path: KeyPath, text: str) -> tuple[str, str] | None:
     """The name and the value of ``- NAME=value`` in a list, as docker has its environments; ``None`` if it is none."""
-    found = _ASSIGNMENT.fullmatch(text) if is_element(path) else None
+    found = _ASSIGNMENT.fullmatch(text) if is_list_element(path) else None
     return None if found is None else (found[1], found[2])
 
 
-def is_element(path: Sequence[str | int]) -> bool:
+def is_list_element(path: Sequence[str | int]) -> bool:
     """Whether the path is that of a list element, the only place where `split_assignment` applies."""
     return bool(path) and isinstance(path[-1], int)
 
@@ -129,8 +129,8 @@ def _field(path: KeyPath, siblings: Mapping[KeyPath, Mapping[str | int, str]]) -
     )
     if name is None:
         labels = (texts[member] for member in _LABEL_MEMBERS if says_secret(texts.get(member, ""), "") is not None)
-        name = next(labels, None) or next(filter(is_password, texts.values()), None)
-        is_secret = is_secret or (name is not None and is_password(name) and not says_secret(name, ""))
+        name = next(labels, None) or next(filter(is_password_name, texts.values()), None)
+        is_secret = is_secret or (name is not None and is_password_name(name) and not says_secret(name, ""))
     return NestedField(name, is_secret or None)
 
 
@@ -140,10 +140,10 @@ def _marks_secret(member: str, text: str) -> bool:
         return True
     if member.lower() in _KINDS:
         return text.strip().lower() in _SECRET_KINDS
-    return member.lower() in _SECRET_SWITCHES and (text.strip().lower() == "true" or is_one(text))
+    return member.lower() in _SECRET_SWITCHES and (text.strip().lower() == "true" or equals_one(text))
 
 
-def is_one(text: str) -> bool:
+def equals_one(text: str) -> bool:
     """Whether a number is 1, also as a program may write it again: spreadsheets and some parsers make 1.0 of it."""
     return _ONE.fullmatch(text.strip()) is not None
 

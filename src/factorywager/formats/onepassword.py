@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import CorruptError, TooLongError
 from .document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
 from .found import FoundValue, ValueOrigin
-from .items import MAX_ATTACHMENT_SIZE, find_account, fold_label, mark_seed, read_attachment, title_accounts
+from .items import MAX_ATTACHMENT_SIZE, add_accounts_to_titles, find_account, fold_label, mark_seed, read_attachment
 from .names import make_display_key
 from .nested import get_dict, get_list, get_str, make_unique_paths
 
@@ -100,7 +100,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             for each in filter(None, attached):
                 key = claim_key((*prefix, *title, "attachments", get_str(each, "fileName") or "file"))
                 found_values.append(read_attachment(key, files.get(get_str(each, "documentId")), origin))
-        found_values[start:] = title_accounts(
+        found_values[start:] = add_accounts_to_titles(
             found_values[start:], accounts, f"{join_key_path(prefix)}." if prefix else ""
         )
     return found_values

@@ -104,7 +104,7 @@ class KeyRedactingFormat:
                 f"{file}: expected named values, found a single value", hint="store the value with `fw set NAME`"
             )
         if sops.is_encrypted(raw):
-            found_values = sops.pin_values(found_values)
+            found_values = sops.mark_unmovable(found_values)
         return [
             found._replace(remarks=(*found.remarks, _INVISIBLE)) if _ODD.search(found.value) else found
             for found in redact_keys(found_values)

@@ -63,7 +63,7 @@ class _Word(NamedTuple):
     variable: str = ""
     value: str = ""
     value_begin: int = 0
-    is_made: bool = False  # whether the shell computes at least part of the value
+    is_computed: bool = False  # whether the shell computes at least part of the value
 
 
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
@@ -93,21 +93,21 @@ def _make_found(document: Document, occurrences: list[_Word], *, is_used: bool) 
     remarks = [
         *describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences))
     ]
-    if is_used and not last.is_made:
+    if is_used and not last.is_computed:
         remarks.append("the script also reads this variable, and will get the replacement if you change the file")
     if document.text.startswith("\r", last.end):
         remarks.append(
             "the line has a Windows line ending; a Unix shell reads the carriage return as part of the value"
         )
-    if "\r" in last.value and not last.is_made:
+    if "\r" in last.value and not last.is_computed:
         remarks.append("the shell reads a carriage return as part of this value; save the file with Unix line endings")
     return FoundValue(
         last.variable,
         last.value,
         document.line(last.value_begin),
-        () if last.is_made else tuple(document.place(word.value_begin, word.end, _write) for word in same),
+        () if last.is_computed else tuple(document.place(word.value_begin, word.end, _write) for word in same),
         tuple(remarks),
-        origin=_COMPUTED if last.is_made else None,
+        origin=_COMPUTED if last.is_computed else None,
         others=tuple(word.value for word in occurrences if word.value != last.value),
     )
 
@@ -186,7 +186,7 @@ class _Script:
         end, value, is_computed = self._value(begin)
         if assignment is None and (listed := _LIST.match(self._text, at)) is not None:
             begin, end = listed.end(), self._skip_brackets(listed.end(), ")")
-            return _Word(at, end, listed[1], self._text[begin : end - 1], begin, is_made=True)
+            return _Word(at, end, listed[1], self._text[begin : end - 1], begin, is_computed=True)
         if assignment is None:
             return _Word(at, max(end, at + 1))
         return _Word(at, end, assignment[1], value.replace("\r\n", "\n"), begin, is_computed)

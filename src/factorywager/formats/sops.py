@@ -29,7 +29,7 @@ def is_encrypted(raw: bytes) -> bool:
     return b"ENC[AES256_GCM," in raw and _MAC.search(raw) is not None
 
 
-def pin_values(found_values: Sequence[FoundValue]) -> list[FoundValue]:
+def mark_unmovable(found_values: Sequence[FoundValue]) -> list[FoundValue]:
     """Mark all values of an encrypted file as ones that must stay.  A secret in plaintext is still reported."""
     return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in found_values]
 

@@ -10,14 +10,14 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .document import Document, is_long, join_key_path, verify_places
+from .document import Document, is_key_too_long, join_key_path, verify_places
 from .found import FoundValue
 from .nested import (
     UNKNOWN,
     find_field_labels,
     find_true_paths,
     flatten_values,
-    is_element,
+    is_list_element,
     make_assignment_writer,
     split_assignment,
 )
@@ -46,7 +46,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     root = parse_document(document)
     values = flatten_values(root, document)
     found_values = []
-    leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_long(leaf.path)]
+    leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_key_too_long(leaf.path)]
     fields = find_field_labels(
         {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}, find_true_paths(root)
     )
@@ -54,7 +54,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         key = join_key_path(leaf.path)
         if key in values:
             remarks = () if leaf.is_text else ("the value is a number, but a replacement will be written as a string",)
-            is_candidate = leaf.is_text and is_element(leaf.path)  # few are, and reading one again takes long
+            is_candidate = leaf.is_text and is_list_element(leaf.path)  # few are, and reading one again takes long
             pair = split_assignment(leaf.path, _text(document.text[leaf.begin : leaf.end])) if is_candidate else None
             name = None if pair is None else pair[0]
             place = document.place(leaf.begin, leaf.end, make_assignment_writer(name, _write))

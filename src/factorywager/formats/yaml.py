@@ -148,12 +148,12 @@ def parse_leaves(document: Document) -> tuple[list[YamlLeaf], list[KeyPath]]:
     Raises:
         CorruptError: see `read`.
     """
-    walk = _Walk(document)
+    walk = _LeafCollector(document)
     for event in parse_events(document):
         walk.take(event)
     if walk.documents > 1:
-        return walk.leaves, walk.switches
-    return [leaf._replace(path=leaf.path[1:]) for leaf in walk.leaves], [path[1:] for path in walk.switches]
+        return walk.leaves, walk.true_paths
+    return [leaf._replace(path=leaf.path[1:]) for leaf in walk.leaves], [path[1:] for path in walk.true_paths]
 
 
 def parse_events(document: Document) -> Iterator[Any]:
@@ -196,7 +196,7 @@ class _Collection:
         self.key: str | None = None
 
 
-class _Walk:
+class _LeafCollector:
     """Takes one event after the other, and keeps the scalars that are not keys."""
 
     def __init__(self, document: Document) -> None:
@@ -205,7 +205,7 @@ class _Walk:
         self._anchored: dict[str, YamlLeaf] = {}
         self._open: list[_Collection] = []
         self.leaves: list[YamlLeaf] = []
-        self.switches: list[KeyPath] = []
+        self.true_paths: list[KeyPath] = []
         self.documents = 0
 
     def take(self, event: Any) -> None:
@@ -253,7 +253,7 @@ class _Walk:
         tag = event.tag or self._resolver.resolve(yaml.ScalarNode, event.value, event.implicit)
         if tag in _NO_TEXT:
             if event.value.lower() in _TRUE:
-                self.switches.append(path)
+                self.true_paths.append(path)
             return
         text = self._document.text
         begin, end = event.start_mark.index, event.end_mark.index

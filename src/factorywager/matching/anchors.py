@@ -35,17 +35,17 @@ class SearchPattern(NamedTuple):
 
     Attributes:
         text: a literal that every match holds.
-        written: the expression, if it is not just the literal.
+        regex: the expression, if it is not just the literal.
     """
 
     text: bytes
     either_case: bool = False
-    written: str = ""
+    regex: str = ""
 
     @property
     def expression(self) -> str:
         """The expression for the engine."""
-        return self.written or escape_literal(self.text)
+        return self.regex or escape_literal(self.text)
 
 
 class Anchor(NamedTuple):
@@ -53,12 +53,12 @@ class Anchor(NamedTuple):
 
     Attributes:
         until: the number of bytes of the form up to the end of the piece.
-        behind: the number of further bytes that the piece has.
+        overhang: the number of further bytes that the piece has.
     """
 
-    piece: SearchPattern
+    pattern: SearchPattern
     until: int
-    behind: int = 0
+    overhang: int = 0
 
 
 def iter_anchors(form: EncodedForm) -> Iterator[Anchor]:
@@ -79,7 +79,7 @@ def iter_heads(form: EncodedForm) -> Iterator[bytes]:
         yield part[at : at + HEADS[1]].lower() if size >= HEADS[1] else b""
         return
     for anchor in _MAKERS[form.manner](form):
-        text = anchor.piece.text
+        text = anchor.pattern.text
         size = len(text)
         yield text[: HEADS[0] if size >= HEADS[0] else HEADS[1] if size >= HEADS[1] else 0].lower()
 

@@ -28,7 +28,7 @@ from .notations import (
     WRAPPED,
     Data,
     find_gap_ends,
-    iter_readings,
+    iter_decodings,
 )
 
 # The text before a pair of digits, forwards and backwards.  A percent sign may be encoded again, or be the
@@ -71,12 +71,12 @@ class DigitMatcher:
         self._value = value
         self._base = base
         self.partial_length: int | None = None
-        self._behind, self._before = _EXPRESSIONS[base]
+        self._forward_patterns, self._backward_patterns = _EXPRESSIONS[base]
 
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
         """See `TextMatcher.match_forward`; the notation is not known."""
         for number, byte in enumerate(self._value[index:], index):
-            ends = (pair.match(data, at, at + _PER_PAIR) for pair in self._behind)
+            ends = (pair.match(data, at, at + _PER_PAIR) for pair in self._forward_patterns)
             end = next((found.end() for found in ends if found and int(found[1], self._base) == byte), None)
             if end is None:
                 if len(data) - at < _PER_PAIR and _CUT_OFF_DIGITS.fullmatch(data, at):
@@ -90,7 +90,7 @@ class DigitMatcher:
         value, base = self._value, self._base
         for left in range(index - 1, -1, -1):
             text = bytes(data[max(0, at - _PER_PAIR) : at])[::-1]
-            begins = (pair.match(text) for pair in self._before)
+            begins = (pair.match(text) for pair in self._backward_patterns)
             size = next((found.end() for found in begins if found and int(found[1][::-1], base) == value[left]), None)
             if size is None:
                 return None
@@ -159,7 +159,7 @@ class TextMatcher:
                 if byte == 0x0D and value[index] == 0x0A:
                     reached.setdefault(position + 1, notations)
                     todo.append(position + 1)
-                for text, end, kind in self._readings(data, position):
+                for text, end, kind in self._iter_decodings(data, position):
                     if not text or (text == b"\r" and value[index] == 0x0A):
                         if end not in reached and end > position:
                             reached[end] = notations | {kind}
@@ -199,7 +199,7 @@ class TextMatcher:
                     reached[left][position - 1] = notations
                     todo.append(position - 1)
                 is_plain = not before_new_line and value[left - 1] < 0x80 and chr(value[left - 1]).isalnum()
-                for begin, text, kind in self._ending(data, position, is_plain):
+                for begin, text, kind in self._iter_decodings_before(data, position, is_plain):
                     if not text or (text == b"\r" and before_new_line):
                         if begin not in reached[left]:
                             reached[left][begin] = notations | {kind}
@@ -216,14 +216,14 @@ class TextMatcher:
         begin = max(reached[0])
         return begin, _choose_notation(reached[0][begin])
 
-    def _readings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-        """Like `iter_readings`, but without line wraps for short values, which could match by chance."""
-        return (each for each in iter_readings(data, at) if self._may_wrap or each[2] != WRAPPED)
+    def _iter_decodings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+        """Like `iter_decodings`, but without line wraps for short values, which could match by chance."""
+        return (each for each in iter_decodings(data, at) if self._may_wrap or each[2] != WRAPPED)
 
     def _is_cut_off(self, tail: bytes, byte: int) -> bool:
         return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, byte)
 
-    def _ending(self, data: Data, at: int, is_plain: bool) -> Iterator[tuple[int, bytes, str]]:
+    def _iter_decodings_before(self, data: Data, at: int, is_plain: bool) -> Iterator[tuple[int, bytes, str]]:
         """Everything that ends at a position and may stand for something else.
 
         Args:
@@ -235,7 +235,7 @@ class TextMatcher:
         reach = MAX_TAGS_LENGTH if self._may_wrap and last == _ENDS_TAG else MAX_ESCAPE_LENGTH
         for begin in range(at - 1, max(-1, at - 1 - reach), -1):
             if data[begin] in READERS:
-                for text, end, kind in self._readings(data, begin):
+                for text, end, kind in self._iter_decodings(data, begin):
                     if end == at and (not is_plain or not text):
                         yield begin, text, kind
                 if self._wrapped and at in find_gap_ends(data, begin):

@@ -72,7 +72,7 @@ _PUBLIC: Final = frozenset(
 )
 
 
-def is_key(text: str) -> bool:
+def looks_like_key(text: str) -> bool:
     """Whether a text without a name, such as a part of a path, is long and random enough to be a key."""
     return _KEY.fullmatch(text) is not None and _WORDS.fullmatch(text) is None and entropy(text) >= _MIN_ENTROPY
 
@@ -123,7 +123,7 @@ def _account(document: Document, begin: int, end: int, scheme: str) -> Iterator[
     name = unquote(document.text[slice(*user)])
     password = "" if colon < 0 else document.text[colon + 1 : end]
     # a token alone logs in: https://TOKEN@…, https://TOKEN:x-oauth-basic@…
-    is_token = scheme in _WEB and password in ("", "x-oauth-basic") and is_key(name)
+    is_token = scheme in _WEB and password in ("", "x-oauth-basic") and looks_like_key(name)
     yield _member(document, "user", user, unquote, _percent_encode, is_token)
     if colon >= 0:
         yield _member(document, "password", (colon + 1, end), unquote, _percent_encode, not is_token)
@@ -138,7 +138,7 @@ def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs:
     end = min(marks, default=len(text))
     for part in re.compile(r"[^/]+").finditer(text, at, end):
         is_last = text.find("/", part.end(), end - 1) < 0
-        is_secret = scheme in _WEB and is_key(unquote(part[0])) and (is_last or not UUID.fullmatch(part[0]))
+        is_secret = scheme in _WEB and looks_like_key(unquote(part[0])) and (is_last or not UUID.fullmatch(part[0]))
         yield _member(document, "path", part.span(), unquote, _percent_encode, is_secret)
     if end < len(text) and text[end] in ";:":
         yield from _members(document, _PAIR, end + 1, unquote_value, _make_quoter(text))

@@ -51,14 +51,14 @@ class IdenticalCopies:
         kind: its kind, unless the text around it shows more.
     """
 
-    __slots__ = ("_before", "_begins", "_kind", "_size", "_stored", "_text", "_to_begin", "end")
+    __slots__ = ("_begins", "_kind", "_position_offset", "_size", "_stored", "_text", "_value_offset", "end")
 
     def __init__(self, view: memoryview, stored: int, at: int, begin: int, end: int, kind: str) -> None:
         self._stored = stored
         self._kind, low, high = _classify_by_context(view, kind, begin, end)
         self._text = view[low:high]  # with the context that makes a copy one of the same kind
-        self._before = at - low
-        self._to_begin = begin - low
+        self._position_offset = at - low
+        self._value_offset = begin - low
         self._size = end - begin
         self._begins = [begin]
         self.end = end
@@ -66,10 +66,10 @@ class IdenticalCopies:
     def has(self, view: memoryview, at: int) -> bool:
         """Whether there is another identical copy around a position. If so, record it."""
         text = self._text
-        low = at - self._before
+        low = at - self._position_offset
         if view[low : low + len(text)] != text:
             return False
-        begin = low + self._to_begin
+        begin = low + self._value_offset
         self._begins.append(begin)
         self.end = begin + self._size
         return True

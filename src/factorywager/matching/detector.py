@@ -21,7 +21,7 @@ from ..detection.assignments import (
     may_precede_secret,
     parse_assignment,
 )
-from ..detection.heuristics import UUID, Appearance, classify_value, is_sample
+from ..detection.heuristics import UUID, Appearance, classify_value, is_sample_token
 from ..detection.known_positions import POSITIONS, find_in_positions
 from ..detection.names import classify_name
 from ..detection.private_keys import is_in_key
@@ -104,29 +104,31 @@ class SecretDetector:
         self._database = compile_patterns(
             [*(_to_engine_pattern(token) for token in TOKENS), *NAMES, *anchors], examples=examples
         )
-        self._shapes: list[tuple[int, int]] = []  # reported by the engine: the number of each token, and its end
-        self._names: list[int] = []  # where names end
-        self._positions: list[tuple[int, int]] = []  # as `_shapes`
+        self._token_matches: list[tuple[int, int]] = []  # reported by the engine: the number of each token, and its end
+        self._name_ends: list[int] = []  # where names end
+        self._position_matches: list[tuple[int, int]] = []  # like `_token_matches`
 
     def search(self, data: bytearray | bytes | memoryview, after: int, stop: int) -> list[Hit]:
         """Return the confirmed hits that end after ``after`` and no later than ``stop``, in order."""
-        self._shapes, self._names, self._positions = [], [], []
-        self._database.scan(data, match_event_handler=self._note)
-        if not self._shapes and not self._names and not self._positions:
+        self._token_matches, self._name_ends, self._position_matches = [], [], []
+        self._database.scan(data, match_event_handler=self._record_match)
+        if not self._token_matches and not self._name_ends and not self._position_matches:
             return []
         text = bytes(data)
-        hits = set(_find_assigned(text, [end for end in self._names if after <= end < stop]))
-        hits.update(_find_by_shape(text, [(number, end) for number, end in self._shapes if after < end <= stop]))
-        hits.update(_find_by_position(text, [(number, end) for number, end in self._positions if after < end <= stop]))
+        hits = set(_find_assigned(text, [end for end in self._name_ends if after <= end < stop]))
+        hits.update(_find_by_shape(text, [(number, end) for number, end in self._token_matches if after < end <= stop]))
+        hits.update(
+            _find_by_position(text, [(number, end) for number, end in self._position_matches if after < end <= stop])
+        )
         return sorted(hits, key=lambda hit: (hit.begin, hit.kind == ASSIGNED, -hit.end, _ORDER[hit.kind]))
 
-    def _note(self, number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
+    def _record_match(self, number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
         if number >= len(TOKENS) + len(NAMES):
-            self._positions.append((number - len(TOKENS) - len(NAMES), end))
+            self._position_matches.append((number - len(TOKENS) - len(NAMES), end))
         elif number >= len(TOKENS):
-            self._names.append(end - 1)
+            self._name_ends.append(end - 1)
         else:
-            self._shapes.append((number, end))
+            self._token_matches.append((number, end))
 
 
 def find_possible_secrets(data: bytes) -> Iterator[Hit]:
@@ -230,7 +232,7 @@ def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes],
     after = bytes(data[found.end() : found.end() + 6])
     if _NAME_OF_FILE.match(after) or _CUT_OFF.match(after) or _NAME.fullmatch(found[0]):
         return False
-    return token.is_match(text) and not is_sample(text)
+    return token.is_match(text) and not is_sample_token(text)
 
 
 def _classify_cached(text: str) -> Appearance:
@@ -247,7 +249,7 @@ def _is_secret(assignment: Assignment) -> bool:
     if not _is_secret_name(assignment.name) or _echoes_name(assignment) or _is_public(assignment):
         return False
     appearance = _classify_cached(assignment.value)
-    if not assignment.settled:
+    if not assignment.is_explicit:
         is_other = assignment.value.startswith("-") or UUID.fullmatch(assignment.value) is not None
         return appearance is Appearance.RANDOM and _ends_in_secret_word(assignment.name) and not is_other
     if not _ends_in_secret_word(assignment.name):

@@ -44,14 +44,14 @@ class IgnoreRule(NamedTuple):
     Attributes:
         text: the line.
         negated: whether it brings back paths that an earlier rule leaves out.
-        directories: whether it is about directories only.
+        directories_only: whether it is about directories only.
         name: the expression for the last part of a path, at any depth; ``None`` if the rule is about the whole path.
         parts: else the expressions for the parts of the path; ``None`` stands for any number of parts (``**``).
     """
 
     text: bytes
     negated: bool
-    directories: bool
+    directories_only: bool
     name: re.Pattern[bytes] | None
     parts: tuple[re.Pattern[bytes] | None, ...] = ()
 
@@ -80,7 +80,7 @@ class IgnoreRules:
         """
         rules = self._paths_last_first if self._names.fullmatch(parts[-1]) is None else self._last_first
         for rule in rules:
-            if (is_directory or not rule.directories) and rule.matches(parts):
+            if (is_directory or not rule.directories_only) and rule.matches(parts):
                 return rule
         return None
 

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from ..detection.login import Login
-from .parts import SecretPart, SecretParts, find_secret_parts, is_small
+from .parts import SecretPart, SecretParts, find_secret_parts, is_within_size_limits
 from .tls_names import is_tls_option, normalize_name
 
 _LAST: Final = re.compile(r"(?P<parent>(?:.*\.)?)\"?(?P<name>[^.\"]+)\"?")
@@ -197,7 +197,7 @@ def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str
 def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
     """The booleans of a JSON document, such as ``"ssl": true``, which `find_secret_parts` omits."""
     try:
-        pending = [("", json.loads(text))] if text.lstrip().startswith("{") and is_small(text) else []
+        pending = [("", json.loads(text))] if text.lstrip().startswith("{") and is_within_size_limits(text) else []
     except (ValueError, RecursionError):
         return
     while pending:

@@ -39,7 +39,7 @@ class MaskedForm(NamedTuple):
     Attributes:
         text: the form; for escaped text, and for the numbers of its bytes, the value.
         name: the name of the value in the mask.
-        public: the number of bytes at its beginning that are not secret; 0 for a word.
+        public_length: the number of bytes at its beginning that are not secret; 0 for a word.
         is_word: whether it is hidden only where no letter, digit or underscore stands beside it.
         manner: the way to compare it with the data.
         separator: the text between the numbers of its bytes.
@@ -48,7 +48,7 @@ class MaskedForm(NamedTuple):
 
     text: bytes
     name: str
-    public: int = 0
+    public_length: int = 0
     is_word: bool = False
     manner: MatchMode = MatchMode.EXACT
     separator: bytes = b""
@@ -60,8 +60,8 @@ class MaskedForm(NamedTuple):
             yield Anchor(SearchPattern(self.text), len(self.text))
             return
         for each in iter_anchors(EncodedForm("", self.text, self.manner, self.separator)):
-            text = each.piece.text
-            if self.manner is MatchMode.TEXT and _TWO_HALVES.fullmatch(text) and not each.piece.written:
+            text = each.pattern.text
+            if self.manner is MatchMode.TEXT and _TWO_HALVES.fullmatch(text) and not each.pattern.regex:
                 half = len(text) // 2  # a broken line, or a colour, leaves one of them whole
                 yield Anchor(SearchPattern(text[:half]), each.until - len(text) + half)
                 yield Anchor(SearchPattern(text[half:]), each.until)
@@ -84,7 +84,7 @@ class MaskedForm(NamedTuple):
         return {text[:HEAD]}
 
     @property
-    def reach(self) -> int:
+    def max_length(self) -> int:
         """The largest number of bytes that the form takes in the data."""
         size = len(self.text)
         match self.manner:
@@ -101,11 +101,11 @@ class MaskedForm(NamedTuple):
         size = len(data) - at
         if self.manner is MatchMode.EXACT:
             is_prefix = size < len(self.text) + self.is_word and self.text.startswith(data[at:])
-            return size - self.public if is_prefix else None
+            return size - self.public_length if is_prefix else None
         matcher = make_matcher(self.text, self.manner)
         if matcher.match_forward(data, at, 0) is not None or matcher.partial_length is None:
             return None
-        return size if self.manner in BASES else matcher.partial_length - self.public
+        return size if self.manner in BASES else matcher.partial_length - self.public_length
 
 
 def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:

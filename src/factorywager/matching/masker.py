@@ -72,7 +72,7 @@ class PurePythonFinder:
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         lower = data.lower()
         found = []
-        for number, text, either_case in (*self._within(lower), *self._short):
+        for number, text, either_case in (*self._find_candidates(lower), *self._short):
             haystack = lower if either_case else data
             at = haystack.find(text)
             while at >= 0:
@@ -83,7 +83,7 @@ class PurePythonFinder:
                 found += [(number, match.end(1)) for match in expression.finditer(data)]
         return found
 
-    def _within(self, lower: bytes) -> Iterable[_Text]:
+    def _find_candidates(self, lower: bytes) -> Iterable[_Text]:
         """Return the long pieces that share an n-gram with the data at one of the sampled positions."""
         grams = self._grams
         if grams is None:
@@ -120,7 +120,7 @@ _IS_COMPLETE: Final = re.compile(_INVISIBLE)
 _MAX_ESCAPE_BYTES: Final = 1 << 16  # bytes of escapes within one value, which bounds what a stream holds back
 
 
-class _Visible:
+class _VisibleText:
     """Data as a terminal shows it.
 
     Attributes:
@@ -153,14 +153,14 @@ class _Span(NamedTuple):
     """An occurrence.  Sorted as tuples are: the first, and of those the longest."""
 
     begin: int
-    minus_end: int
+    negated_end: int
     name: str
     codec: str = ""
     keeps_styles: bool = False
 
     @property
     def end(self) -> int:
-        return -self.minus_end
+        return -self.negated_end
 
 
 def _add(forms: list[MaskedForm], form: MaskedForm) -> None:
@@ -168,10 +168,10 @@ def _add(forms: list[MaskedForm], form: MaskedForm) -> None:
 
     Each piece of a stream ends with such a beginning, and a thousand forms may have it.
     """
-    if forms and not (form.is_word or forms[0].is_word or forms[0].public):
+    if forms and not (form.is_word or forms[0].is_word or forms[0].public_length):
         return  # the usual case: nothing shows more than the first
     other = next((known for known in forms if known.is_word == form.is_word), None)
-    if other is None or other.public > form.public:
+    if other is None or other.public_length > form.public_length:
         forms[:] = [*(known for known in forms if known is not other), form]
 
 
@@ -217,10 +217,10 @@ class Masker:
         self._longest = 0
         far: dict[bytes, None] = {}
         for form in forms:
-            reach = form.reach
+            reach = form.max_length
             self._longest = max(self._longest, reach)
             for anchor in form.anchors():
-                by_piece.setdefault(anchor.piece, []).append((form, anchor))
+                by_piece.setdefault(anchor.pattern, []).append((form, anchor))
             for head in form.heads():
                 self._by_head.setdefault(head, []).append(form)
                 if reach > _NEAR:
@@ -229,7 +229,7 @@ class Masker:
                     _add(self._by_head.setdefault(head[:size], []), form)
         self._anchors = list(by_piece.values())
         self._find = finder(list(by_piece))
-        self._find_far = finder([SearchPattern(head) for head in far])
+        self._find_long_heads = finder([SearchPattern(head) for head in far])
         self._before = b""  # the byte before `_held`
         self._visible_before = b""  # the same without escape sequences
         self._held = b""  # from the first byte that may still be part of an occurrence
@@ -245,7 +245,7 @@ class Masker:
         """Take in the next bytes, and return everything that can be written now."""
         data = self._held + chunk if self._held else chunk
         visible = self._find_visible(data)
-        stop = next((at for at, _, _ in self._beginnings(data, visible)), len(data))
+        stop = next((at for at, _, _ in self._list_partial_matches(data, visible)), len(data))
         last = data[stop - 1 : stop] if stop else b""
         if visible is not None:
             stop, last = visible.split_at(stop)
@@ -261,7 +261,10 @@ class Masker:
         """Return everything that can be written although more may come (rule 3)."""
         data = self._held
         visible = self._find_visible(data)
-        stop = next((at for at, secret, _ in self._beginnings(data, visible) if secret >= MIN_MASKED_LENGTH), len(data))
+        stop = next(
+            (at for at, secret, _ in self._list_partial_matches(data, visible) if secret >= MIN_MASKED_LENGTH),
+            len(data),
+        )
         return self._write(data, self._spans(data, visible), stop)
 
     def end(self) -> list[OutputChunk]:
@@ -269,7 +272,7 @@ class Masker:
         data = self._held
         visible = self._find_visible(data)
         spans = self._spans(data, visible, ended=True)
-        beginnings = self._beginnings(data, visible)
+        beginnings = self._list_partial_matches(data, visible)
         spans += [_Span(at, -len(data), name) for at, secret, name in beginnings if secret >= MIN_MASKED_LENGTH]
         written = self._write(data, sorted(spans), len(data))
         self._held, self._written, self._masked = b"", 0, 0
@@ -308,24 +311,24 @@ class Masker:
         self._written, self._masked = at, masked
         return out
 
-    def _find_visible(self, data: bytes) -> _Visible | None:
+    def _find_visible(self, data: bytes) -> _VisibleText | None:
         """The data without escape sequences; ``None`` if there are none in it or just before it."""
-        return _Visible(data) if b"\x1b" in data or self._before != self._visible_before else None
+        return _VisibleText(data) if b"\x1b" in data or self._before != self._visible_before else None
 
-    def _spans(self, data: bytes, visible: _Visible | None, *, ended: bool = False) -> list[_Span]:
+    def _spans(self, data: bytes, visible: _VisibleText | None, *, ended: bool = False) -> list[_Span]:
         """Every occurrence that no further byte can undo, in order."""
         spans = set(self._find_spans(data, self._before, ended=ended))
         if visible is not None:
             for span in self._find_spans(visible.text, self._visible_before, ended=ended):
                 begin, end = visible.locate_byte(span.begin), visible.locate_byte(span.end - 1) + 1
-                spans.add(span._replace(begin=begin, minus_end=-end))
+                spans.add(span._replace(begin=begin, negated_end=-end))
         return sorted(spans)
 
     def _find_spans(self, data: bytes, before: bytes, *, ended: bool) -> Iterator[_Span]:
         with memoryview(data) as view:
             for number, end in self._find(data):
                 for form, anchor in self._anchors[number]:
-                    place = match_form(view, form.text, form.manner, anchor.until, end - anchor.behind)
+                    place = match_form(view, form.text, form.manner, anchor.until, end - anchor.overhang)
                     if place is None:
                         continue
                     if form.is_word and not _is_whole_word(data, before, place.begin, place.end, ended=ended):
@@ -333,28 +336,28 @@ class Masker:
                     codec = form.codec if self._keeps_utf_16 else ""
                     yield _Span(place.begin, -place.end, form.name, codec, b"\x1b" not in form.text)
 
-    def _beginnings(self, data: bytes, visible: _Visible | None) -> Iterable[tuple[int, int, str]]:
+    def _list_partial_matches(self, data: bytes, visible: _VisibleText | None) -> Iterable[tuple[int, int, str]]:
         """Each position where an occurrence may begin, the number of secret bytes in it, and the value's name."""
-        plain = self._find_beginnings(data, self._before)
+        plain = self._find_partial_matches(data, self._before)
         if visible is None:
             return plain
-        found = self._find_beginnings(visible.text, self._visible_before)
+        found = self._find_partial_matches(visible.text, self._visible_before)
         styled = [(visible.locate_byte(at), secret, name) for at, secret, name in found]
         if visible.cut_off < len(data):
             styled.append((visible.cut_off, 0, ""))
         return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MAX_ESCAPE_BYTES)])
 
-    def _find_beginnings(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
+    def _find_partial_matches(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
         by_head, begin, near = self._by_head, max(0, len(data) - self._longest), max(0, len(data) - _NEAR)
         places = [at for at in range(max(begin, near), len(data)) if data[at : at + HEAD] in by_head]
         if begin < near:
-            far = {begin + end - HEAD for _, end in self._find_far(data[begin : near + HEAD - 1])}
+            far = {begin + end - HEAD for _, end in self._find_long_heads(data[begin : near + HEAD - 1])}
             places = sorted(far) + places
         for at in places:
             best: tuple[int, int, str] | None = None
             for form in self._by_head.get(data[at : at + HEAD], ()):
                 size = len(data) - at
-                secret_bytes = form.match_partial(data, at) if size >= HEAD else size - form.public
+                secret_bytes = form.match_partial(data, at) if size >= HEAD else size - form.public_length
                 if secret_bytes is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
                 if best is None or secret_bytes > best[1]:

@@ -64,12 +64,12 @@ class ValueMembers(NamedTuple):
     """The members of a text.
 
     Attributes:
-        founds: its values.
+        values: its values.
         is_certain: whether the text can hardly be anything else; a password may have a colon, too.
         put: returns the text with a different value in the place of one of these.
     """
 
-    founds: list[FoundValue]
+    values: list[FoundValue]
     is_certain: bool
     put: Callable[[FoundValue, str], str]
 

@@ -78,7 +78,7 @@ WRAPPED: Final = "wrapped"  # a line that ends within a word, or tags in it
 NOTATIONS: Final = (SHELL, PERCENT, MARKUP, PRINTABLE, JSON, DOUBLED)
 
 
-def iter_readings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def iter_decodings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     """Everything that the bytes at a position may stand for, besides themselves.
 
     Returns:

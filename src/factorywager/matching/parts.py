@@ -82,7 +82,7 @@ def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
     """
     found = SecretParts()
     if may_have_parts(text):
-        found.is_complete = is_small(text)
+        found.is_complete = is_within_size_limits(text)
         parts, certain = _find_nested(text, _MAX_DEPTH, public)
         found += parts
         found.is_certain = certain
@@ -94,7 +94,7 @@ def may_have_parts(text: str) -> bool:
     return _MAY_HAVE_PARTS.search(text) is not None
 
 
-def is_small(text: str) -> bool:
+def is_within_size_limits(text: str) -> bool:
     """Whether a text is small enough to be parsed; see `SecretParts.is_complete`."""
     return len(text) <= MAX_TEXT_LENGTH and sum(map(text.count, "\n,=")) <= MAX_SEPARATORS
 
@@ -103,14 +103,14 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
     """The secrets within a text, and whether it almost certainly has parts."""
     from .members import parse_members
 
-    members = parse_members(text) if is_small(text) else None
+    members = parse_members(text) if is_within_size_limits(text) else None
     if members is None:
         return [], False
     # within a password that has a colon there is no other one
-    depth = depth - 1 if members.is_certain or not members.founds[0].key else 0
+    depth = depth - 1 if members.is_certain or not members.values[0].key else 0
     found = [
         part
-        for member in members.founds
+        for member in members.values
         for part in _find_in_member(member, partial(members.put, member), depth, public)
     ]
     if not members.is_certain:
@@ -169,8 +169,8 @@ def _is_secret(found: FoundValue) -> bool:
         return False
     from ..detection.heuristics import Appearance, classify_value
     from ..detection.tokens import identify_token
-    from .connections import is_key
+    from .connections import looks_like_key
 
     return identify_token(text) is not None or (
-        name_verdict is None and (is_key(text) or classify_value(text) >= Appearance.PASSWORD)
+        name_verdict is None and (looks_like_key(text) or classify_value(text) >= Appearance.PASSWORD)
     )

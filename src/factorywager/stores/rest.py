@@ -29,7 +29,7 @@ class RestResponse(NamedTuple):
         body: the JSON document.
         failure: the reason why there is no response.
         message: the error message. It is compared but never shown, because it may quote the request.
-        doubtful: whether an earlier attempt of the same request may have been applied.
+        maybe_applied: whether an earlier attempt of the same request may have been applied.
         wait: the seconds in ``Retry-After``; ``None`` if there are none.
         challenge: the ``WWW-Authenticate`` header of a 401.
         final: whether a retry is ruled out.
@@ -40,7 +40,7 @@ class RestResponse(NamedTuple):
     body: dict[str, Any]
     failure: StoreError | None = None
     message: str = ""
-    doubtful: bool = False
+    maybe_applied: bool = False
     wait: float | None = None
     challenge: str = ""
     final: bool = False
@@ -92,25 +92,25 @@ class ServiceErrors:
 
     Args:
         service: as part of a sentence: ``the Key Vault``.
-        meanings: the class, message and hint of errors, by a response's kind or status.
+        known_errors: the class, message and hint of errors, by a response's kind or status.
         refused: the hint for every other response.
-        away: the hint while the service is not available.
+        unavailable_hint: the hint while the service is not available.
     """
 
     def __init__(
         self,
         store: str,
         service: str,
-        meanings: Mapping[str | int, tuple[type[StoreError], str, str]],
+        known_errors: Mapping[str | int, tuple[type[StoreError], str, str]],
         *,
         refused: str,
-        away: str = "try again later",
+        unavailable_hint: str = "try again later",
     ) -> None:
         self._store = store
         self._service = service
-        self._meanings = meanings
+        self._known_errors = known_errors
         self._rejected_hint = refused
-        self._unavailable_hint = away
+        self._unavailable_hint = unavailable_hint
 
     def __call__(self, response: RestResponse) -> StoreError:
         error = response.failure or self._make_error(response)
@@ -119,7 +119,7 @@ class ServiceErrors:
         return error
 
     def _make_error(self, response: RestResponse) -> StoreError:
-        spec = self._meanings.get(response.kind) or self._meanings.get(response.status)
+        spec = self._known_errors.get(response.kind) or self._known_errors.get(response.status)
         if spec is not None:
             error, message, hint = spec
             return error(message, hint=hint)
@@ -150,16 +150,16 @@ class BearerAccess(NamedTuple):
     """A `RestAccess` that uses a bearer token.
 
     Attributes:
-        more: additional headers.
+        extra_headers: additional headers.
     """
 
     token: str
     url: str
-    more: Mapping[str, str] = MappingProxyType({})
+    extra_headers: Mapping[str, str] = MappingProxyType({})
 
     def headers(self, action: str, body: bytes | None) -> Mapping[str, str]:
         content_type = {} if body is None else {"Content-Type": "application/json"}
-        return {"Authorization": f"Bearer {self.token}", **self.more, **content_type}
+        return {"Authorization": f"Bearer {self.token}", **self.extra_headers, **content_type}
 
 
 class RestIdentity(Protocol):
@@ -228,8 +228,8 @@ class RestClient:
                 response = yield from self._send(method, path, data, terms, action)
             return response
 
-        response, doubtful = yield from send_with_retries(send, terms.deadline, self._translate, self._throttle)
-        return response._replace(doubtful=doubtful)
+        response, maybe_applied = yield from send_with_retries(send, terms.deadline, self._translate, self._throttle)
+        return response._replace(maybe_applied=maybe_applied)
 
     def _send(self, method: str, path: str, body: bytes | None, terms: Terms, action: str) -> Flow[RestResponse]:
         access = yield from self.identity.access(terms)

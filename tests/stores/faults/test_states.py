@@ -108,7 +108,7 @@ def another_daemon(walk: Walk) -> None:
     walk.get()
     link = walk.link
     walk.fake.restart()
-    blocking.run(link.ask_all([api.owner_process()], Deadline(AMPLE)))  # hears the signal, which came before
+    blocking.run(link.request_all([api.owner_process()], Deadline(AMPLE)))  # hears the signal, which came before
     walk.get()
 
 
@@ -188,7 +188,7 @@ def test_no_session_is_opened_before_the_greeting_is_answered(walk: Walk) -> Non
     ids=str,
 )
 def test_a_verb_begins_anew_as_often_as_the_table_says(walk: Walk, failure: FailureKind, fault: Fault) -> None:
-    again = RETRIES[failure].again
+    again = RETRIES[failure].max_retries
     assert again is not None
     walk.get()
     walk.fake.arm(fault, times=again)
@@ -218,7 +218,7 @@ def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeyp
     with pytest.raises(DeadlineError):
         walk.get(SHORT)
     retry = RETRIES["object vanished"]
-    assert retry.at_once < attempts <= retry.at_once + SHORT / retry.pause + 2
+    assert retry.immediate_retries < attempts <= retry.immediate_retries + SHORT / retry.pause + 2
 
 
 # --- prompts ------------------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from factorywager.migration import adopt
 from factorywager.operations import Operations
 from factorywager.stores.credential_manager import advapi
 from factorywager.stores.credential_manager import foreign as windows_foreign
-from factorywager.stores.secret_service.foreign import recognise
+from factorywager.stores.secret_service.foreign import recognize_entry
 from factorywager.stores.secret_service.store import SecretServiceStore
 from harness.command_line import CommandLine, Done
 from harness.pages.reference import problems
@@ -324,11 +324,11 @@ def test_in_asyncio(daemon: GnomeKeyring) -> None:
     ],
 )
 def test_what_is_recognised(attributes: dict[str, str], label: str, whose: str | None) -> None:
-    assert recognise(attributes, label) == (None if whose is None else (whose, "s", "n"))
+    assert recognize_entry(attributes, label) == (None if whose is None else (whose, "s", "n"))
 
 
 def test_a_windows_credential_without_a_user_name_is_recognised() -> None:
     """The structure is made here, as go-keyring's ``keyring_windows.go`` fills it for gh."""
     credential = advapi.Credential(type=advapi.GENERIC, target="gh:github.com:")
-    assert windows_foreign.recognise(credential) == ("go-keyring", "gh:github.com", "")
-    assert windows_foreign.recognise(advapi.Credential(type=advapi.GENERIC, target=".other")) is None
+    assert windows_foreign.recognize_entry(credential) == ("go-keyring", "gh:github.com", "")
+    assert windows_foreign.recognize_entry(advapi.Credential(type=advapi.GENERIC, target=".other")) is None

@@ -69,7 +69,7 @@ def test_kwallet_is_given_no_public_key_that_it_misreads(kwallet: KWallet, monke
     draw = session._generate_exponent
     monkeypatch.setattr(session, "_generate_exponent", lambda: misread.pop() if misread else draw())
     monkeypatch.setitem(
-        cast(dict[str, RetryPolicy], RETRIES), "session lost", RETRIES["session lost"]._replace(again=0)
+        cast(dict[str, RetryPolicy], RETRIES), "session lost", RETRIES["session lost"]._replace(max_retries=0)
     )
     with Secrets("secret-service", interactive=True, timeout=60) as secrets:
         secrets.set(SERVICE, "token", "one")

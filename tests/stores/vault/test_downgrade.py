@@ -248,7 +248,7 @@ def test_a_header_that_asks_for_too_much_work_is_refused_at_once(
     def never(*arguments: object) -> None:
         raise AssertionError("it was computed")
 
-    monkeypatch.setattr("factorywager.stores.vault.keys.stretch", never)
+    monkeypatch.setattr("factorywager.stores.vault.keys.stretch_passphrase", never)
     with pytest.raises(CorruptError):
         run(vault.get(_ref(), terms(interactive=True)))
 

@@ -40,7 +40,7 @@ from factorywager.stores.vault.wire import (
     VaultHeader,
     decode_header,
     derive_database_key,
-    stretch,
+    stretch_passphrase,
     unwrap,
 )
 from harness.command_line import CommandLine
@@ -63,7 +63,7 @@ def _key(raw: bytes) -> LockedBuffer:
 
 
 def _stretched(phrase: str, header: VaultHeader) -> bytes:
-    key = stretch(memoryview(phrase.encode()), header)
+    key = stretch_passphrase(memoryview(phrase.encode()), header)
     return bytes(key.view)
 
 

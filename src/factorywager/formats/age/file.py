@@ -39,23 +39,23 @@ class AgeEncryptor:
         if len(self.header) > MAX_HEADER_SIZE:
             raise ArgumentValueError(f"too many recipients: {len(recipients):,}", hint="encrypt to fewer keys")
         self._chunks = _ChunkCipher(self.key, nonce)
-        self._left = bytearray()
+        self._pending = bytearray()
 
     def add(self, data: bytes) -> Iterator[bytes]:
         """The next pieces of the file; they may lag behind by a chunk, because the last one is marked."""
-        view, at = memoryview(data), _CHUNK - len(self._left)
+        view, at = memoryview(data), _CHUNK - len(self._pending)
         if len(data) <= at:
-            self._left += data
+            self._pending += data
             return
-        yield self._chunks.seal(self._left + view[:at])
+        yield self._chunks.seal(self._pending + view[:at])
         while len(data) - at > _CHUNK:
             yield self._chunks.seal(view[at : at + _CHUNK])
             at += _CHUNK
-        self._left = bytearray(view[at:])
+        self._pending = bytearray(view[at:])
 
     def end(self) -> bytes:
         """The last chunk."""
-        return self._chunks.seal(self._left, last=True)
+        return self._chunks.seal(self._pending, last=True)
 
 
 def parse_header(data: bytes) -> tuple[list[Stanza], int]:

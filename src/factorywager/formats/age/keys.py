@@ -64,33 +64,34 @@ class DeviceIdentity(Protocol):
 class Passphrase:
     """A passphrase, which encrypts and opens.  A file that one opens has no other recipient."""
 
-    def __init__(self, phrase: bytes, work: int = _WORK_FACTOR) -> None:
+    def __init__(self, phrase: bytes, work_factor: int = _WORK_FACTOR) -> None:
         self._phrase = phrase
-        self._work = work
+        self._work_factor = work_factor
 
     def wrap(self, key: bytes) -> Stanza:
         salt = os.urandom(_SALT_BYTES)
         return Stanza(
-            ("scrypt", encode_base64(salt), str(self._work)), _wrap_file_key(self._derive_key(salt, self._work), key)
+            ("scrypt", encode_base64(salt), str(self._work_factor)),
+            _wrap_file_key(self._derive_key(salt, self._work_factor), key),
         )
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
         if stanza.arguments[0] != "scrypt":
             return None
         try:
-            _, salt, work = stanza.arguments
-            if int(work) < 1 or str(int(work)) != work:
-                raise ValueError(work)
-            if int(work) > _MAX_WORK_FACTOR:
+            _, salt, work_factor = stanza.arguments
+            if int(work_factor) < 1 or str(int(work_factor)) != work_factor:
+                raise ValueError(work_factor)
+            if int(work_factor) > _MAX_WORK_FACTOR:
                 raise CorruptError(f"the scrypt work factor is above the limit of {_MAX_WORK_FACTOR}")
-            return _unwrap_file_key(self._derive_key(decode_base64(salt, _SALT_BYTES), int(work)), stanza.body)
+            return _unwrap_file_key(self._derive_key(decode_base64(salt, _SALT_BYTES), int(work_factor)), stanza.body)
         except ValueError:
             raise _make_damaged_error() from None
 
-    def _derive_key(self, salt: bytes, work: int) -> bytes:
+    def _derive_key(self, salt: bytes, work_factor: int) -> bytes:
         from cryptography.hazmat.primitives.kdf.scrypt import Scrypt
 
-        return Scrypt(_LABEL + b"scrypt" + salt, 32, 1 << work, 8, 1).derive(self._phrase)
+        return Scrypt(_LABEL + b"scrypt" + salt, 32, 1 << work_factor, 8, 1).derive(self._phrase)
 
 
 class PublicKey(NamedTuple):

@@ -41,7 +41,7 @@ class PluginIdentity:
     public: str = ""
 
 
-def name_plugin(line: str) -> str | None:
+def parse_plugin_name(line: str) -> str | None:
     """Return the plugin's name if a line has the form of a plugin's public key, whatever its checksum."""
     found = _RECIPIENT.fullmatch(line)
     return found[1] if found else None

@@ -12,7 +12,7 @@ from typing import Final
 
 from ...errors import ArgumentValueError
 from .keys import KEY_BYTES, PublicKey, RsaPublicKey, convert_ed25519, decode_age_key, is_bech32, split_ssh_fields
-from .plugins import PluginRecipient, name_plugin
+from .plugins import PluginRecipient, parse_plugin_name
 
 _MIN_RSA_BITS: Final = 2048
 MAX_RSA_BITS: Final = 16384  # OpenSSH's limit
@@ -88,7 +88,7 @@ def parse_recipient(line: str, max_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | 
         raise ArgumentValueError(_EXPECTED, hint="convert the key with `ssh-keygen -i -f FILE` (PEM: add `-m PKCS8`)")
     if not line.lower().startswith("age1"):
         raise ArgumentValueError(_EXPECTED, hint=_CREATE)
-    plugin = name_plugin(line)
+    plugin = parse_plugin_name(line)
     if plugin in ("pq", "tagpq"):
         raise ArgumentValueError("post-quantum keys are not supported", hint=_CREATE)
     if plugin is not None and is_bech32(line):

@@ -76,7 +76,7 @@ class ParameterStore(RestoreByRewriteMixin):
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         response = yield from self._put(ref, value, False, terms)
-        if response.doubtful and not response.ok:  # an earlier try may have made it
+        if response.maybe_applied and not response.ok:  # an earlier try may have made it
             return (yield from self.get(ref, terms)) == value
         return response.ok
 
@@ -85,8 +85,8 @@ class ParameterStore(RestoreByRewriteMixin):
         name = encode_parameter_name(ref)
         if not is_valid_name(name):
             return False
-        response = yield from self._ask("DeleteParameter", {"Name": name}, terms)
-        return response.ok or response.doubtful
+        response = yield from self._request("DeleteParameter", {"Name": name}, terms)
+        return response.ok or response.maybe_applied
 
     # --- several ------------------------------------------------------------------------------
 
@@ -99,7 +99,7 @@ class ParameterStore(RestoreByRewriteMixin):
         }
         values: dict[str, Secret] = {}
         for batch in _split_batches(list(wanted)):
-            response = yield from self._ask("GetParameters", {"Names": batch, "WithDecryption": True}, terms)
+            response = yield from self._request("GetParameters", {"Names": batch, "WithDecryption": True}, terms)
             values.update(
                 (wanted[entry["Name"]], _extract_value(entry)) for entry in response.body.get("Parameters", ())
             )
@@ -108,7 +108,7 @@ class ParameterStore(RestoreByRewriteMixin):
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]:
         parameters = [encode_parameter_name(Ref(service, name)) for name in names]
         for batch in _split_batches(list(filter(is_valid_name, parameters))):
-            yield from self._ask("DeleteParameters", {"Names": batch}, terms)
+            yield from self._request("DeleteParameters", {"Names": batch}, terms)
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         found = yield from self._list_by_path(
@@ -161,7 +161,7 @@ class ParameterStore(RestoreByRewriteMixin):
         """A text that identifies the last version; its value is not decrypted."""
         if not is_valid_name(encode_parameter_name(ref)):
             return None
-        response = yield from self._ask("GetParameter", {"Name": encode_parameter_name(ref)}, terms)
+        response = yield from self._request("GetParameter", {"Name": encode_parameter_name(ref)}, terms)
         return _format_revision(response.body["Parameter"]) if response.ok else None
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
@@ -187,7 +187,7 @@ class ParameterStore(RestoreByRewriteMixin):
         name = encode_parameter_name(ref)
         if not is_valid_name(name):
             return None
-        response = yield from self._ask("GetParameter", {"Name": name + selector, "WithDecryption": True}, terms)
+        response = yield from self._request("GetParameter", {"Name": name + selector, "WithDecryption": True}, terms)
         return _extract_value(response.body.get("Parameter")) if response.ok else None
 
     def _put(self, ref: Ref, value: Secret, replacing: bool, terms: Terms) -> Flow[RestResponse]:
@@ -204,7 +204,7 @@ class ParameterStore(RestoreByRewriteMixin):
         if replacing and (history := (yield from self._read_history(name, terms))):
             last = max(history, key=lambda entry: int(entry["Version"]))
             params |= {field: last[field] for field in _PRESERVED_FIELDS if last.get(field)}
-        return (yield from self._ask("PutParameter", params, terms))
+        return (yield from self._request("PutParameter", params, terms))
 
     def _list_by_path(
         self, path: str, recursive: bool, decrypted: bool, terms: Terms
@@ -224,13 +224,13 @@ class ParameterStore(RestoreByRewriteMixin):
         found: builtins.list[Mapping[str, Any]] = []
         page_token: Mapping[str, Any] = {}
         while True:
-            response = yield from self._ask(action, {**params, **page_token, "MaxResults": size}, terms)
+            response = yield from self._request(action, {**params, **page_token, "MaxResults": size}, terms)
             found += response.body.get("Parameters", ())
             if not response.body.get("NextToken"):
                 return found
             page_token = {"NextToken": response.body["NextToken"]}
 
-    def _ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _request(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
         response = yield from self._session.ask(action, params, terms)
         if response.ok or response.kind in _ABSENT or response.kind == _ALREADY_EXISTS:

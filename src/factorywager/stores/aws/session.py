@@ -57,7 +57,7 @@ class AwsSession:
         response = yield from self._rest.ask("POST", "/", terms, params, target)
         if response.kind in EXPIRED_SESSION_ERRORS and (yield from self.identity.discard_session(access, terms)):
             retried = yield from self._rest.ask("POST", "/", terms, params, target)
-            return retried._replace(doubtful=retried.doubtful or response.doubtful)
+            return retried._replace(maybe_applied=retried.maybe_applied or response.maybe_applied)
         return response
 
     def error(self, response: RestResponse, action: str) -> StoreError:

@@ -116,9 +116,9 @@ class AwsStore(ConcurrentBulkMixin):
         params = _build_value_fields(value)
         secret = yield from self._require_name(ref, terms)
         for _ in range(_MAX_ATTEMPTS):
-            response = yield from self._ask("PutSecretValue", {"SecretId": secret, **params}, terms)
+            response = yield from self._request("PutSecretValue", {"SecretId": secret, **params}, terms)
             if is_deleted(response):
-                yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
+                yield from self._request("RestoreSecret", {"SecretId": secret}, terms)
             elif response.ok or (yield from self._create_secret(secret, params, terms)).ok:
                 self._latest.record(ref, params["ClientRequestToken"])
                 return
@@ -132,8 +132,8 @@ class AwsStore(ConcurrentBulkMixin):
             if response.ok:
                 self._latest.record(ref, params["ClientRequestToken"])
             return response.ok
-        yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
-        response = yield from self._ask("PutSecretValue", {"SecretId": secret, **params}, terms)
+        yield from self._request("RestoreSecret", {"SecretId": secret}, terms)
+        response = yield from self._request("PutSecretValue", {"SecretId": secret, **params}, terms)
         if not response.ok:
             raise self._session.error(response, "PutSecretValue")
         self._latest.record(ref, params["ClientRequestToken"])
@@ -145,14 +145,14 @@ class AwsStore(ConcurrentBulkMixin):
         if secret is None:
             return False
         self._latest.forget(ref)
-        response = yield from self._ask("DeleteSecret", {"SecretId": secret}, terms)
-        return response.ok or (is_deleted(response) and response.doubtful)
+        response = yield from self._request("DeleteSecret", {"SecretId": secret}, terms)
+        return response.ok or (is_deleted(response) and response.maybe_applied)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         secret = yield from self._find_name(ref, terms)
         if secret is not None:
             self._latest.forget(ref)
-            yield from self._ask("DeleteSecret", {"SecretId": secret, "ForceDeleteWithoutRecovery": True}, terms)
+            yield from self._request("DeleteSecret", {"SecretId": secret, "ForceDeleteWithoutRecovery": True}, terms)
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
         return (yield from self.revision(ref, None, terms)) is not None
@@ -220,7 +220,7 @@ class AwsStore(ConcurrentBulkMixin):
                 return params["ClientRequestToken"]
             if not is_deleted(response):
                 raise revised(self.name, ref)
-            yield from self._ask("RestoreSecret", {"SecretId": secret}, terms)
+            yield from self._request("RestoreSecret", {"SecretId": secret}, terms)
         found = yield from self._describe(ref, secret, terms)
         version = None if found is None else _find_current_version(found)
         if revision is not None and version != revision:
@@ -229,16 +229,16 @@ class AwsStore(ConcurrentBulkMixin):
             if version is not None and revision is None:
                 raise revised(self.name, ref)
             self._latest.forget(ref)
-            yield from self._ask("DeleteSecret", {"SecretId": secret}, terms)
+            yield from self._request("DeleteSecret", {"SecretId": secret}, terms)
             return None
         token = params["ClientRequestToken"]
         stage = f"factorywager-{token}"
-        yield from self._ask("PutSecretValue", {"SecretId": secret, "VersionStages": [stage], **params}, terms)
+        yield from self._request("PutSecretValue", {"SecretId": secret, "VersionStages": [stage], **params}, terms)
         move = {"SecretId": secret, "VersionStage": _CURRENT, "MoveToVersionId": token, "RemoveFromVersionId": version}
         moved = yield from self._session.ask("UpdateSecretVersionStage", move, terms)
         unmark = {"SecretId": secret, "VersionStage": stage, "RemoveFromVersionId": token}
         yield from self._session.ask("UpdateSecretVersionStage", unmark, terms)
-        if moved.kind == "InvalidParameterException" and not moved.doubtful:
+        if moved.kind == "InvalidParameterException" and not moved.maybe_applied:
             raise revised(self.name, ref)
         if not moved.ok:
             raise self._session.error(moved, "UpdateSecretVersionStage")
@@ -247,7 +247,7 @@ class AwsStore(ConcurrentBulkMixin):
 
     # --- the service --------------------------------------------------------------------------
 
-    def _ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _request(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found"."""
         response = yield from self._session.ask(action, params, terms)
         if response.ok or is_absent(response):
@@ -276,7 +276,7 @@ class AwsStore(ConcurrentBulkMixin):
 
     def _describe(self, ref: Ref, secret: str, terms: Terms) -> Flow[dict[str, Any] | None]:
         """The service's description of a secret; ``None`` if it has no value, or is deleted."""
-        response = yield from self._ask("DescribeSecret", {"SecretId": secret}, terms)
+        response = yield from self._request("DescribeSecret", {"SecretId": secret}, terms)
         written = self._latest.get(ref)
         if (
             written is not None
@@ -298,7 +298,7 @@ class AwsStore(ConcurrentBulkMixin):
             params["Filters"] = [{"Key": "name", "Values": [*folders]}]  # the beginning of the name
         found: dict[Ref, dict[str, Any]] = {}
         while True:
-            response = yield from self._ask("ListSecrets", params, terms)
+            response = yield from self._request("ListSecrets", params, terms)
             for entry in response.body.get("SecretList", ()):
                 ref = decode_ref(entry["Name"])
                 if (

@@ -49,7 +49,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         return self._read(ref, "", terms)
 
     def _read(self, ref: Ref, version: str, terms: Terms) -> Flow[Secret | None]:
-        response = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}{version}?{_VERSION}", terms)
+        response = yield from self._request("GET", f"/secrets/{encode_secret_name(ref)}{version}?{_VERSION}", terms)
         if is_absent(response):
             return None
         value = response.body.get("value")
@@ -89,16 +89,16 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             if len(all_tags) > _MAX_TAGS:
                 del all_tags[_WRITTEN_TAG]
             body = {**properties, "value": value.reveal(), "tags": all_tags}
-            response = yield from self._ask("PUT", f"/secrets/{secret}?{_VERSION}", terms, body)
+            response = yield from self._request("PUT", f"/secrets/{secret}?{_VERSION}", terms, body)
             if response.ok:
                 return
             if not attempt:
-                yield from self._ask("POST", f"/deletedsecrets/{secret}/recover?{_VERSION}", terms, {})
+                yield from self._request("POST", f"/deletedsecrets/{secret}/recover?{_VERSION}", terms, {})
         raise translate(response)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the secret, which the vault can recover for some days."""
-        return (yield from self._ask("DELETE", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)).ok
+        return (yield from self._request("DELETE", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)).ok
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         """A deletion takes some seconds, and only then can the vault forget the secret."""
@@ -107,7 +107,9 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             yield from back_off(
                 attempt, terms.deadline, "the secret was deleted but not purged, so it can still be recovered"
             )
-            response = yield from self._ask("DELETE", f"/deletedsecrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+            response = yield from self._request(
+                "DELETE", f"/deletedsecrets/{encode_secret_name(ref)}?{_VERSION}", terms
+            )
             if response.ok or not deleting:
                 return
         raise translate(response)
@@ -142,7 +144,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """See `remote.LooksUpRevision`."""
-        found = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+        found = yield from self._request("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         return None if is_absent(found) else _format_revision(found.body)
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
@@ -155,7 +157,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             yield from self.delete(ref, terms)
             return None
         yield from self.set(ref, value, terms, PLAIN)
-        found = yield from self._ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+        found = yield from self._request("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         if found.body.get("value") != value.reveal():
             raise revised(STORE, ref)
         return _format_revision(found.body)
@@ -196,13 +198,15 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         found: builtins.list[dict[str, Any]] = []
         query = _VERSION
         while query:
-            response = yield from self._ask("GET", f"{path}?{query}", terms)
+            response = yield from self._request("GET", f"{path}?{query}", terms)
             found += response.body.get("value") or ()
             # a whole URL, of which only the query is taken: the token goes to the vault that was named
             query = str(response.body.get("nextLink") or "").partition("?")[2]
         return found
 
-    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
+    def _request(
+        self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None
+    ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and a conflict with a soft-deleted secret."""
         response = yield from self._api.ask(method, path, terms, body)
         if response.ok or is_absent(response) or is_deleted(response):

@@ -45,7 +45,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         variable = encode_variable_id(ref)
         if variable is None:
             return None
-        response = yield from self._ask("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
+        response = yield from self._request("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
         if response.ok:
             return Secret(response.body[RAW])
         yield from self._describe(variable, terms)
@@ -59,7 +59,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             )
         with value.bytes as view:
             body = bytes(view)
-        response = yield from self._ask("POST", "secrets", f"/{quote(variable, safe='')}", terms, body)
+        response = yield from self._request("POST", "secrets", f"/{quote(variable, safe='')}", terms, body)
         if not response.ok:
             raise translate(response)
 
@@ -115,13 +115,15 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         Raises:
             AccessDeniedError: it is not declared, or the login may not see it.
         """
-        response = yield from self._ask("GET", "resources", f"/{quote(variable, safe='')}", terms)
+        response = yield from self._request("GET", "resources", f"/{quote(variable, safe='')}", terms)
         if not response.ok:
             raise translate(response)
         found: dict[str, Any] = _parse_document(response, dict)
         return found
 
-    def _ask(self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None) -> Flow[RestResponse]:
+    def _request(
+        self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None
+    ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found", which may also mean "not visible"."""
         path = f"/{kind}/{self._identity.account()}/variable{rest}"
         response = yield from self._api.ask(method, path, terms, body)

@@ -24,7 +24,7 @@ from . import advapi, entry
 from .translate import STORE
 
 
-def recognise(credential: advapi.Credential) -> tuple[str, str, str] | None:
+def recognize_entry(credential: advapi.Credential) -> tuple[str, str, str] | None:
     """Writer, service and name of a credential in one of the forms above; ``None`` for any other.
 
     The name may be empty: gh, for example, stores its active token without a user.
@@ -55,7 +55,7 @@ def list_foreign(service: str | None) -> list[Foreign]:
         found = [
             Foreign(*known, STORE, credential.target, modified=entry.convert_filetime(credential.written))
             for credential in credentials
-            if (known := recognise(credential)) is not None and service in (None, known[1])
+            if (known := recognize_entry(credential)) is not None and service in (None, known[1])
         ]
     current = {each[:3] for each in found if each.handle == each.service}
     return sorted(each for each in found if each.handle == each.service or each[:3] not in current)
@@ -63,7 +63,7 @@ def list_foreign(service: str | None) -> list[Foreign]:
 
 def read_foreign(wanted: Foreign) -> Secret | None:
     with advapi.read(wanted.handle) as credential:
-        if credential is None or recognise(credential) != wanted[:3]:
+        if credential is None or recognize_entry(credential) != wanted[:3]:
             return None
         blob = credential.take()
     if wanted.writer == "go-keyring":
@@ -90,5 +90,5 @@ def delete_foreign(wanted: Foreign) -> bool:
 
 def _delete(target: str, wanted: Foreign) -> bool:
     with advapi.read(target) as credential:
-        ours = credential is not None and recognise(credential) == wanted[:3]
+        ours = credential is not None and recognize_entry(credential) == wanted[:3]
     return ours and advapi.delete(target)

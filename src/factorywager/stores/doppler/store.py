@@ -121,19 +121,19 @@ class DopplerStore(RestStore, BatchWriteMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _names(self, terms: Terms) -> Flow[builtins.list[str]]:
-        response = yield from self._ask("GET", "/secrets/names", terms, _STATIC)
+        response = yield from self._request("GET", "/secrets/names", terms, _STATIC)
         return response.body.get("names") or []
 
     def _values(self, terms: Terms, query: Mapping[str, str] | None = None) -> Flow[dict[str, dict[str, Any]]]:
-        response = yield from self._ask("GET", "/secrets", terms, {**_STATIC, **(query or {})})
+        response = yield from self._request("GET", "/secrets", terms, {**_STATIC, **(query or {})})
         return response.body.get("secrets") or {}
 
     def _change(self, secrets: Mapping[str, str | None], terms: Terms) -> Flow[Mapping[str, Mapping[str, Any]]]:
         """Change secrets, of which ``None`` deletes one; returns the contents of the config after that."""
-        response = yield from self._ask("POST", "/secrets", terms, body={"secrets": secrets})
+        response = yield from self._request("POST", "/secrets", terms, body={"secrets": secrets})
         return response.body.get("secrets") or {}
 
-    def _ask(
+    def _request(
         self,
         method: str,
         path: str,

@@ -35,5 +35,5 @@ translate: Final = ServiceErrors(
         ),
     },
     refused="run `doppler secrets set` with the same token to see why",
-    away="try again later, or run `doppler secrets` for details",
+    unavailable_hint="try again later, or run `doppler secrets` for details",
 )

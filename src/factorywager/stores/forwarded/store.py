@@ -44,7 +44,7 @@ class ForwardedStore:
         if is_reserved(service):  # never forwarded; see `own_store`
             return {}
         request = {"op": "get", "service": service, "names": None if names is None else [*names]}
-        return (yield from self._ask(request, _parse_values, terms))
+        return (yield from self._request(request, _parse_values, terms))
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         reject_write()
@@ -55,7 +55,7 @@ class ForwardedStore:
     def close(self) -> None:
         pass
 
-    def _ask(self, request: Mapping[str, object], parse: Callable[[dict[str, Any]], T], terms: Terms) -> Flow[T]:
+    def _request(self, request: Mapping[str, object], parse: Callable[[dict[str, Any]], T], terms: Terms) -> Flow[T]:
         line = yield Work(lambda: self._exchange(encode_message(request), terms.deadline), terms.deadline, _SILENT)
         try:
             response = decode_message(line)
@@ -113,7 +113,7 @@ class ForwardedStore:
         return self._path
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        return self._ask({"op": "list", "service": service}, _parse_entries, terms)
+        return self._request({"op": "list", "service": service}, _parse_entries, terms)
 
 
 def reject_write() -> NoReturn:

@@ -24,16 +24,16 @@ class GoogleToken(NamedTuple):
 
     Attributes:
         project: the project in the credentials; may be empty.
-        payer: the quota project, which is billed for requests.
+        quota_project: the quota project, which is billed for requests.
     """
 
     token: str
     project: str
-    payer: str | None
+    quota_project: str | None
 
     def to_bearer(self, url: str) -> BearerAccess:
         """The token, for a service at this address."""
-        return BearerAccess(self.token, url, {"x-goog-user-project": self.payer} if self.payer else {})
+        return BearerAccess(self.token, url, {"x-goog-user-project": self.quota_project} if self.quota_project else {})
 
 
 class GoogleLogin:

@@ -34,15 +34,15 @@ class _SecretVersion(NamedTuple):
     """A version of a secret.
 
     Attributes:
-        made: Google's creation timestamp. It is needed because numbering restarts after a deletion.
+        created: Google's creation timestamp. It is needed because numbering restarts after a deletion.
     """
 
     number: int
-    made: str
+    created: str
 
     @property
     def state(self) -> str:
-        return f"{self.number}@{self.made}"
+        return f"{self.number}@{self.created}"
 
 
 class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
@@ -115,7 +115,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         """Delete the secret for good, with all its versions: Google keeps none of them."""
         if len(encode_secret_name(ref)) > MAX_NAME_LENGTH or (yield from self._read_revision(ref, terms)) is None:
             return False
-        yield from self._ask("DELETE", f"/secrets/{encode_secret_name(ref)}", terms)
+        yield from self._request("DELETE", f"/secrets/{encode_secret_name(ref)}", terms)
         self._latest.forget(ref)
         return True
 
@@ -127,7 +127,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         found: set[Ref] = set()
         page_token = ""
         while True:
-            response = yield from self._ask("GET", f"{query}&pageToken={quote(page_token, safe='')}", terms)
+            response = yield from self._request("GET", f"{query}&pageToken={quote(page_token, safe='')}", terms)
             refs = [decode_ref(entry["name"].rpartition("/")[2]) for entry in response.body.get("secrets") or ()]
             found.update(ref for ref in refs if ref is not None and service in (None, ref.service))
             page_token = response.body.get("nextPageToken") or ""
@@ -147,7 +147,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         page_token: str | None = "" if len(secret) <= MAX_NAME_LENGTH else None
         while page_token is not None:
             path = f"/secrets/{secret}/versions?pageSize={_PAGE}&pageToken={quote(page_token, safe='')}"
-            body = (yield from self._ask("GET", path, terms)).body
+            body = (yield from self._request("GET", path, terms)).body
             found.update((int(entry["name"].rpartition("/")[2]), entry) for entry in body.get("versions") or ())
             page_token = body.get("nextPageToken") or None
         last = max(found, default=0)
@@ -186,7 +186,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         if (yield from self._read_revision(ref, terms)) != revision:
             raise revised(self.name, ref)
         if value is None:
-            yield from self._ask("DELETE", f"/secrets/{_require_name(ref)}", terms)
+            yield from self._request("DELETE", f"/secrets/{_require_name(ref)}", terms)
             self._latest.forget(ref)
             return None
         if revision is None:
@@ -203,7 +203,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
         def is_refused(name: str) -> Flow[bool]:
             path = f"/secrets/{_require_name(Ref(service, name))}:testIamPermissions"
-            response = yield from self._ask("POST", path, terms, {"permissions": [permission]})
+            response = yield from self._request("POST", path, terms, {"permissions": [permission]})
             return response.ok and permission not in response.body.get("permissions", ())
 
         found = yield from map_names(names, is_refused, terms, reads=True)
@@ -211,7 +211,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def _read_revision(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """A text that identifies the last version; ``None`` if there is none that can be read."""
-        response = yield from self._ask("GET", f"/secrets/{_require_name(ref)}/versions/latest", terms)
+        response = yield from self._request("GET", f"/secrets/{_require_name(ref)}/versions/latest", terms)
         if (yield from self._find_newer_version(ref, response, terms)) is not None and (
             written := self._latest.get(ref)
         ) is not None:
@@ -221,7 +221,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _access(self, ref: Ref, version: str, terms: Terms) -> Flow[RestResponse]:
-        return self._ask("GET", f"/secrets/{encode_secret_name(ref)}/versions/{version}:access", terms)
+        return self._request("GET", f"/secrets/{encode_secret_name(ref)}/versions/{version}:access", terms)
 
     def _find_newer_version(self, ref: Ref, latest: RestResponse, terms: Terms) -> Flow[RestResponse | None]:
         """Return the version that this process knows of, if Google's ``latest`` is older than it.
@@ -251,7 +251,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def _add_version(self, ref: Ref, payload: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Add a version. The response is not ``ok`` if the secret does not exist."""
-        response = yield from self._ask("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
+        response = yield from self._request("POST", f"/secrets/{encode_secret_name(ref)}:addVersion", terms, payload)
         if response.ok:
             self._latest.record(ref, _parse_version(response))
         return response
@@ -262,7 +262,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         Raises:
             AccessDeniedError: an organization policy restricts the locations (``constraints/gcp.resourceLocations``).
         """
-        response = yield from self._ask(
+        response = yield from self._request(
             "POST", f"/secrets?secretId={secret}", terms, {"replication": {"automatic": {}}}
         )
         if response.kind == "FAILED_PRECONDITION":
@@ -274,7 +274,9 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             )
         return response
 
-    def _ask(self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None) -> Flow[RestResponse]:
+    def _request(
+        self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None
+    ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
         response = yield from self._api.ask(method, path, terms, body)
         if response.ok or is_absent(response) or response.kind == "ALREADY_EXISTS":

@@ -194,10 +194,10 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         return response.body.get("secret") or {}
 
     def _read(self, path: str, query: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
-        return self._ask("GET", path, {"includeImports": "false", **query}, terms)
+        return self._request("GET", path, {"includeImports": "false", **query}, terms)
 
     def _change(self, method: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        response = yield from self._ask(method, "/batch", params, terms)
+        response = yield from self._request(method, "/batch", params, terms)
         if "approval" in response.body:
             raise AccessDeniedError(
                 "the change requires approval and has not been applied yet",
@@ -206,7 +206,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
             )
         return response
 
-    def _ask(self, method: str, path: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def _request(self, method: str, path: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         parameters = {**self._identity.folder(), **params}
         if self._has_version_4:
             response = yield from self._send(method, f"/v4/secrets{path}", parameters, terms)

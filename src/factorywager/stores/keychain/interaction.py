@@ -28,10 +28,10 @@ class DialogGate:
 
     def __init__(self, security: CDLL) -> None:
         self._security = security
-        self._turn = threading.Condition()
-        self._silent = 0
+        self._condition = threading.Condition()
+        self._silent_calls = 0
         self._prompting = False
-        self._before = True
+        self._was_allowed = True
 
     @contextmanager
     def admit(self, terms: Terms) -> Iterator[None]:
@@ -44,19 +44,20 @@ class DialogGate:
         try:
             yield
         finally:
-            with self._turn:
+            with self._condition:
                 if terms.interactive:
                     self._prompting = False
                 else:
-                    self._silent -= 1
-                    if self._silent == 0:
-                        self._allow(self._before)
-                self._turn.notify_all()
+                    self._silent_calls -= 1
+                    if self._silent_calls == 0:
+                        self._allow(self._was_allowed)
+                self._condition.notify_all()
 
     def _begin(self, terms: Terms) -> None:
-        with self._turn:
-            free = self._turn.wait_for(
-                lambda: not self._prompting and not (terms.interactive and self._silent), terms.deadline.remaining()
+        with self._condition:
+            free = self._condition.wait_for(
+                lambda: not self._prompting and not (terms.interactive and self._silent_calls),
+                terms.deadline.remaining(),
             )
             # A call that begins past its deadline would act after its caller had received an error.
             if not free or terms.deadline.passed:
@@ -64,10 +65,10 @@ class DialogGate:
             if terms.interactive:
                 self._prompting = True
                 return
-            if self._silent == 0:
-                self._before = self.is_allowed()
+            if self._silent_calls == 0:
+                self._was_allowed = self.is_allowed()
                 self._allow(False)
-            self._silent += 1
+            self._silent_calls += 1
 
     def is_allowed(self) -> bool:
         """Whether a dialog may appear now."""

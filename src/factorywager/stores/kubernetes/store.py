@@ -204,7 +204,7 @@ class KubernetesStore:
                     "labels": {"app.kubernetes.io/managed-by": "factorywager"},
                 }
                 new_object = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": _KIND, "data": data}
-                _, rejection = yield from self._ask("create", "", terms, new_object)
+                _, rejection = yield from self._request("create", "", terms, new_object)
                 if rejection == "NotFound":
                     raise ArgumentValueError(
                         f"namespace not found: {self._namespace}",
@@ -212,7 +212,7 @@ class KubernetesStore:
                         store=STORE,
                     )
             else:
-                _, rejection = yield from self._ask(
+                _, rejection = yield from self._request(
                     "replace", encode_object_name(service), terms, {**found, "data": data}
                 )
             if rejection is None:
@@ -224,7 +224,7 @@ class KubernetesStore:
 
     def _read(self, service: str, terms: Terms) -> Flow[dict[str, Any] | None]:
         """An object; ``None`` if there is none."""
-        found, reason = yield from self._ask("get", encode_object_name(service), terms)
+        found, reason = yield from self._request("get", encode_object_name(service), terms)
         if reason is not None and reason != "NotFound":
             raise translate(reason)
         return found
@@ -234,7 +234,7 @@ class KubernetesStore:
         page_token = ""
         while True:
             query = f"?fieldSelector=type%3D{_KIND}&limit={PAGE}&continue={quote(page_token, safe='')}"
-            page, reason = yield from self._ask("get", query, terms)
+            page, reason = yield from self._request("get", query, terms)
             if reason in ("Expired", "Gone"):  # the list is older than the cluster remembers
                 found, page_token = [], ""
                 continue
@@ -245,7 +245,7 @@ class KubernetesStore:
             if not page_token:
                 return found
 
-    def _ask(
+    def _request(
         self, verb: str, path: str, terms: Terms, document: Mapping[str, Any] | None = None
     ) -> Flow[tuple[dict[str, Any] | None, str | None]]:
         """Return the response, or ``None`` and the failure's reason (empty if the cluster was unreachable)."""

@@ -118,13 +118,15 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
                     "title": encode_title(ref),
                     "fields": [new_field],
                 }
-                response = yield from self._ask("POST", "/items", terms, new_item)
+                response = yield from self._request("POST", "/items", terms, new_item)
             else:
                 field = find_secret_field(item)
                 change = {"op": "add", "path": "/fields", "value": new_field}
                 if field is not None:  # RFC 6902 §4.1: what is there is replaced
                     change |= {"path": f"/fields/{field['id']}/value", "value": new_field["value"]}
-                response = yield from self._ask("PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode())
+                response = yield from self._request(
+                    "PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode()
+                )
             if response.ok:
                 yield from self._delete_items(others, terms)
                 return response.body
@@ -136,7 +138,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
             found = yield from self._find_by_title(ref, terms)
             if not found:
                 return None, []
-            response = yield from self._ask("GET", f"/items/{found[0]['id']}", terms)
+            response = yield from self._request("GET", f"/items/{found[0]['id']}", terms)
             if response.ok:
                 return response.body, found[1:]
         raise translate(response)
@@ -159,7 +161,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
 
     def _items(self, query: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """Descriptions without fields, the oldest first."""
-        response = yield from self._ask("GET", f"/items{query}", terms)
+        response = yield from self._request("GET", f"/items{query}", terms)
         if not response.ok:
             raise translate(response)
         found = [item for item in response.body.get("all") or () if is_entry(item)]
@@ -169,7 +171,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
         """Delete items; whether one of them was still there."""
         deleted = False
         for item in items:
-            deleted |= (yield from self._ask("DELETE", f"/items/{item['id']}", terms)).ok
+            deleted |= (yield from self._request("DELETE", f"/items/{item['id']}", terms)).ok
         return deleted
 
     # --- the server ---------------------------------------------------------------------------
@@ -191,7 +193,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
             )
         return str(found[0])
 
-    def _ask(
+    def _request(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None
     ) -> Flow[RestResponse]:
         """Send a request about the vault. Raises for every error except "not found"."""

@@ -92,9 +92,9 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
     def _list_names(self, path: str, terms: Terms) -> Flow[builtins.list[str]]:
         """The names in the folder at a URL."""
-        return parse_names((yield from self._ask(f"{path}?list=true", terms)))
+        return parse_names((yield from self._request(f"{path}?list=true", terms)))
 
-    def _ask(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
+    def _request(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
         """Send a GET request. Raises for every error except "not found"."""
         response = yield from self._session.ask("GET", path, terms)
         if response.absent:

@@ -40,20 +40,20 @@ class OpenBaoIdentity:
         self._post = post
         self._address = address
         self._environment = environment
-        self._ask = ask
+        self._get_login = ask
         self._token: str | None = None
-        self._known = False  # whether there is a token, or that there is none
+        self._has_resolved_token = False  # whether there is a token, or that there is none
         self._renew_at = inf
         self._lock = Lock("the OpenBao login")  # so that a single-use secret is not sent twice
 
     def forget(self) -> None:
         """Look for a token anew when one is needed."""
-        self._token, self._known, self._renew_at = None, False, inf
+        self._token, self._has_resolved_token, self._renew_at = None, False, inf
 
     @property
     def is_anonymous(self) -> bool:
         """Whether requests go without a token.  An agent, or a proxy, may have one for them."""
-        return self._known and self._token is None
+        return self._has_resolved_token and self._token is None
 
     def token(self, terms: Terms) -> Flow[str | None]:
         """A token; ``None`` if there is none, nor a way to log in.
@@ -62,14 +62,14 @@ class OpenBaoIdentity:
             AuthenticationError: the server refuses the login.
         """
         found = self._token
-        if not self._known or monotonic() >= self._renew_at:
+        if not self._has_resolved_token or monotonic() >= self._renew_at:
             yield self._lock.acquire(terms.deadline)
             try:
-                if not self._known:
-                    if self._ask is not None:
-                        self._environment = yield from self._ask(terms)
+                if not self._has_resolved_token:
+                    if self._get_login is not None:
+                        self._environment = yield from self._get_login(terms)
                     self._token = (yield from self._find_token(terms)) or (yield from self._log_in(terms))
-                    self._known = True
+                    self._has_resolved_token = True
                 elif monotonic() >= self._renew_at:
                     self._renew_at = inf  # if it cannot be renewed, it serves until it ends; then comes another login
                     self._accept_token((yield from self._post(_RENEW, b"{}", terms, self._token)))

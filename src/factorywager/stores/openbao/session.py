@@ -58,9 +58,9 @@ class OpenBaoSession:
         self._reset()
 
     def _reset(self) -> None:
-        self._begun = False
+        self._has_read_mount = False
         self._version: str | None = None  # of the KV engine, once it is known
-        self._unlisted: str | None = None  # the server that the last response redirected to, if it is not one of ours
+        self._unlisted_leader: str | None = None  # the target of the last redirect, if the user has not listed it
         self._engine: OpenBaoResponse | None = None  # the mount's description, cached until it is needed
         self._index = ""
 
@@ -98,7 +98,7 @@ class OpenBaoSession:
         unreachable = attempt = 0
         renewed = False
         while True:
-            is_first_request = token == "" and not self._begun
+            is_first_request = token == "" and not self._has_read_mount
             response = yield from (
                 self.send("GET", self._mount_info_path, terms)
                 if is_first_request
@@ -126,7 +126,7 @@ class OpenBaoSession:
                 continue
             if response.availability == "yes":
                 if is_first_request:
-                    self._begun, self._engine = True, response
+                    self._has_read_mount, self._engine = True, response
                 if not is_first_request or (method, path) == ("GET", self._mount_info_path):
                     return response
                 continue
@@ -188,7 +188,7 @@ class OpenBaoSession:
             leader = parse_address(location.partition("/v1/")[0]) if location else None
         except StoreError:
             leader = None
-        self._unlisted = None if leader in nodes else leader
+        self._unlisted_leader = None if leader in nodes else leader
         self._node_index = nodes.index(leader) if leader in nodes else (self._node_index + 1) % len(nodes)
 
     def pause(self, attempt: int, terms: Terms) -> Flow[None]:
@@ -198,8 +198,10 @@ class OpenBaoSession:
             DeadlineError: there is no time left.
         """
         hint = "run `bao status` to check whether the cluster has a leader"
-        if self._unlisted is not None:
-            hint = f"the server redirects to {self._unlisted}; if you trust it, add it to BAO_ADDR, after a comma"
+        if self._unlisted_leader is not None:
+            hint = (
+                f"the server redirects to {self._unlisted_leader}; if you trust it, add it to BAO_ADDR, after a comma"
+            )
         yield from back_off(attempt, terms.deadline, hint)
 
     # --- understanding ------------------------------------------------------------------------

@@ -107,7 +107,7 @@ class OpenBaoStore(OpenBaoEngine):
 
     def own(self, ref: Ref, owner: str, terms: Terms) -> Flow[None]:
         path = self._url("metadata", encode_path(ref))
-        others = (yield from self._ask(path, terms)).data.get("custom_metadata") or {}
+        others = (yield from self._request(path, terms)).data.get("custom_metadata") or {}
         body = json.dumps({"custom_metadata": {**others, _OWNER_KEY: owner}}).encode()
         response = yield from self._session.ask("POST", path, terms, body)
         if not response.ok:
@@ -144,7 +144,7 @@ class OpenBaoStore(OpenBaoEngine):
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
         """The readable versions; of a deleted entry, those before the deleted one."""
-        response = yield from self._ask(self._url("metadata", encode_path(ref)), terms)
+        response = yield from self._request(self._url("metadata", encode_path(ref)), terms)
         return [] if response.absent else list_readable_versions(response.data)
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
@@ -168,7 +168,9 @@ class OpenBaoStore(OpenBaoEngine):
 
     def _read(self, ref: Ref, terms: Terms, version: int = 0) -> Flow[EntryState]:
         """An entry, or one of its versions.  The last one is number 0, as the engine has it."""
-        return parse_entry((yield from self._ask(f"{self._url('data', encode_path(ref))}?version={version}", terms)))
+        return parse_entry(
+            (yield from self._request(f"{self._url('data', encode_path(ref))}?version={version}", terms))
+        )
 
     def _change(
         self, ref: Ref, terms: Terms, build_fields: Callable[[EntryState], Mapping[str, Any] | None]
@@ -245,7 +247,7 @@ class OpenBaoStore(OpenBaoEngine):
         existing = yield from self._list_names(self._url("metadata", folder), terms)
 
         def read_metadata(name: str) -> Flow[Any]:
-            return (yield from self._ask(self._url("metadata", folder + name), terms)).data
+            return (yield from self._request(self._url("metadata", folder + name), terms)).data
 
         entries = yield from map_names(
             [name for name in existing if not name.endswith("/")], read_metadata, terms, reads=True

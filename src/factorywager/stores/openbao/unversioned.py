@@ -62,7 +62,7 @@ class UnversionedStore(OpenBaoEngine):
         return fields is not None
 
     def _fields(self, ref: Ref, terms: Terms) -> Flow[Mapping[str, Any] | None]:
-        response = yield from self._ask(self._url(encode_path(ref)), terms)
+        response = yield from self._request(self._url(encode_path(ref)), terms)
         return None if response.absent else response.data
 
     def _change(self, method: str, ref: Ref, terms: Terms, body: bytes | None = None) -> Flow[None]:

@@ -11,7 +11,7 @@ from ...model.partial_values import PartialValues
 from . import messages as api
 from .conversation import Conversation
 from .items import (
-    Matches,
+    SearchResult,
     choose_items,
     decrypt_all,
     delete_item,
@@ -76,7 +76,7 @@ def _read_known(conversation: Conversation, service: str, names: Sequence[str]) 
 
 
 def _read(
-    conversation: Conversation, service: str, found: dict[str, Matches], since: int
+    conversation: Conversation, service: str, found: dict[str, SearchResult], since: int
 ) -> Flow[PartialValues[Secret]]:
     """Read the values of the items that a search found after ``since``, and cache the paths of unique ones."""
     connection = conversation.connection
@@ -110,7 +110,7 @@ def _read(
 
 def _search_small_service(
     conversation: Conversation, service: str, names: Sequence[str]
-) -> Flow[dict[str, Matches] | None]:
+) -> Flow[dict[str, SearchResult] | None]:
     """As `search_names`, with one search for the whole service; ``None`` if that does not save calls or is uncertain.
 
     A profile's service is asked for all of a project's names, and usually has few of them.
@@ -119,30 +119,30 @@ def _search_small_service(
     if len(names) < _MANY_NAMES or not connection.daemon.orders_signals:
         return None
     since = connection.paths.position
-    matches = Matches(
-        *api.parse_search_result((yield from conversation.ask(api.search(api.service_attributes(service)))))
+    matches = SearchResult(
+        *api.parse_search_result((yield from conversation.request(api.search(api.service_attributes(service)))))
     )
     if matches.locked or sum(connection.paths.ref(path) is None for path in matches.unlocked) >= len(names):
         return None
-    wanted, found = set(names), dict[str, Matches]()
+    wanted, found = set(names), dict[str, SearchResult]()
     for path, ref in (yield from identify_items(connection, matches.unlocked, conversation.deadline)).items():
         if ref.service == service and ref.name in wanted:
-            found.setdefault(ref.name, Matches([], [])).unlocked.append(path)
+            found.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
     missing = [api.attributes(Ref(service, name)) for name in names if name not in found]
     if missing and (yield from unlock_candidate_collections(conversation, *missing)):
         return None
     return found if connection.paths.is_unchanged(since) else None
 
 
-def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Matches]]:
+def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, SearchResult]]:
     """The items of these entries, all searched for in one round trip; absent names are left out."""
     yield from unlock_default_for_search(conversation)
     names = [name for name in names if conversation.connection.daemon.keeps_name(Ref(service, name))]
     searches = [api.search(api.attributes(Ref(service, name))) for name in names]
     while True:
-        replies = yield from conversation.ask_all(searches)
+        replies = yield from conversation.request_all(searches)
         found = {
-            name: Matches(*api.parse_search_result(check_reply(reply)))
+            name: SearchResult(*api.parse_search_result(check_reply(reply)))
             for name, reply in zip(names, replies, strict=True)
         }
         missing = [api.attributes(Ref(service, name)) for name, matches in found.items() if not matches.all]
@@ -150,12 +150,12 @@ def search_names(conversation: Conversation, service: str, names: Sequence[str])
             return {name: matches for name, matches in found.items() if matches.all}
 
 
-def _search_all(conversation: Conversation, service: str) -> Flow[dict[str, Matches]]:
+def _search_all(conversation: Conversation, service: str) -> Flow[dict[str, SearchResult]]:
     paths = yield from search_service(conversation, service)
-    found: dict[str, Matches] = {}
+    found: dict[str, SearchResult] = {}
     for path, ref in (yield from identify_items(conversation.connection, paths, conversation.deadline)).items():
         if ref.service == service:
-            found.setdefault(ref.name, Matches([], [])).unlocked.append(path)
+            found.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
     return found
 
 
@@ -177,7 +177,7 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
             except VanishedError:
                 continue
         return
-    replies = yield from conversation.ask_all([api.delete_item(path) for path in owners])
+    replies = yield from conversation.request_all([api.delete_item(path) for path in owners])
     failure: StoreError | None = None
     for name, reply in zip(owners.values(), replies, strict=True):
         try:

@@ -72,7 +72,7 @@ class KeyringConnection:
         self.paths = KnownPaths(bus.router, owner)
         self.reads = ReadBatcher(bus, session)
         self.daemon = daemon
-        self._departures = bus.router.subscribe(api.is_owner_change)
+        self._owner_changes = bus.router.subscribe(api.is_owner_change)
 
     @property
     def usable(self) -> bool:
@@ -81,16 +81,16 @@ class KeyringConnection:
             self.lifecycle.transition("connection ended")
         elif self.bus.inherited:
             self.lifecycle.transition("forked")
-        elif self._departures.ready:
+        elif self._owner_changes.ready:
             self.lifecycle.transition("daemon replaced")
         return self.lifecycle.state == "usable"
 
-    def ask(self, call: MethodCall, deadline: Deadline) -> Flow[IncomingMessage]:
+    def request(self, call: MethodCall, deadline: Deadline) -> Flow[IncomingMessage]:
         """One call and its result; errors as `check_reply` raises them."""
         (reply,) = yield BusCall(self.bus, [call], deadline)
         return check_reply(reply)
 
-    def ask_all(
+    def request_all(
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
@@ -122,7 +122,7 @@ class KeyringConnection:
         It is asked for each time: no signal reports that the user has made another one the default.  KeePassXC's
         default is the database in front, and it has none if that database is hidden from other programs.
         """
-        path = api.parse_path((yield from self.ask(api.read_alias("default"), deadline)))
+        path = api.parse_path((yield from self.request(api.read_alias("default"), deadline)))
         if path != api.NO_PATH:
             return path
         if self.daemon.hides_default:
@@ -131,7 +131,7 @@ class KeyringConnection:
 
     def collections(self, deadline: Deadline) -> Flow[list[str]]:
         """Paths of all collections."""
-        paths: list[str] = api.parse_property((yield from self.ask(api.collections(), deadline)), "ao")
+        paths: list[str] = api.parse_property((yield from self.request(api.collections(), deadline)), "ao")
         return paths
 
 

@@ -41,11 +41,11 @@ class Conversation:
         self.terms = terms
         self.deadline: Deadline = terms.deadline
 
-    def ask(self, call: MethodCall) -> Flow[IncomingMessage]:
+    def request(self, call: MethodCall) -> Flow[IncomingMessage]:
         """One call and its result; errors as `check_reply` raises them."""
-        return self.connection.ask(call, self.deadline)
+        return self.connection.request(call, self.deadline)
 
-    def ask_all(
+    def request_all(
         self, calls: Sequence[MethodCall], arrived: list[IncomingMessage | None] | None = None
     ) -> Flow[list[IncomingMessage]]:
         """Many calls, sent together, and their replies unchecked: one that fails need not fail the others.
@@ -53,7 +53,7 @@ class Conversation:
         Args:
             arrived: see `BusCall`.
         """
-        return self.connection.ask_all(calls, self.deadline, arrived)
+        return self.connection.request_all(calls, self.deadline, arrived)
 
     def unlock(self, objects: Sequence[str]) -> Flow[None]:
         """Unlock collections or items, if there are any; see `DaemonPrompts.unlock`."""
@@ -62,7 +62,7 @@ class Conversation:
 
     def save(self, changed: Iterable[str]) -> Flow[None]:
         """Have the changes of these collections or items written to the disk, if the daemon must be told to."""
-        if self.connection.daemon.writes_late:
+        if self.connection.daemon.delays_writes:
             from .kwallet import save
 
             yield from save(self.connection, changed, self.deadline)
@@ -91,13 +91,13 @@ def run_conversation(
                     raise terms.deadline.error(
                         "other processes kept changing the secret, so the operation did not finish"
                     ) from None
-                if vanished_count > retry.at_once:
+                if vanished_count > retry.immediate_retries:
                     yield Pause(retry.pause)
             except (StaleSessionError, StoreError) as error:
                 retry = RETRIES[_classify_failure(connection, error)]
                 if retry.event is not None:
                     connections.drop(connection, retry.event)
-                if retry.again is None or reconnects >= retry.again:
+                if retry.max_retries is None or reconnects >= retry.max_retries:
                     if isinstance(error, StoreError):
                         raise
                     raise PlatformError(
@@ -109,7 +109,7 @@ def run_conversation(
                 reconnects += 1
 
 
-def drop_if_torn(connections: KeyringConnections, connection: KeyringConnection) -> None:
+def drop_if_truncated(connections: KeyringConnections, connection: KeyringConnection) -> None:
     """Drop the connection if a message was cut off. For operations that return their failures instead of raising."""
     if connection.bus.router.has_partial_message:
         connections.drop(connection, "message torn")

@@ -35,16 +35,16 @@ class KeyringDaemon(NamedTuple):
         orders_signals: sends the signals of a change before its reply to any later call, so a reply is proof that
             every earlier change has been heard.  Only then are item paths remembered and values cached.
         searches_locked: searches locked collections too, by hashed attributes.
-        takes_alias: creates items at the path of an alias, without being asked first which collection that is.
+        accepts_alias_path: creates items at the path of an alias, without being asked first which collection that is.
         search_prompts: a search of locked collections only shows a dialog, and blocks the daemon until it is answered.
         hides_default: the default collection may be hidden from other programs while others are visible.
         writes_by_prompt: creates and deletes items only when a prompt is run.
         unlocks_by_prompt: ``Unlock`` always returns a prompt, which shows no dialog if the wallet is open.
-        empties_values: returns an empty value for an item whose value it has lost, instead of an error.
+        returns_empty_if_lost: returns an empty value for an item whose value it has lost, instead of an error.
         drops_attributes: ``CreateItem`` may leave an item without attributes as it is, so no search finds it.
-        writes_late: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
+        delays_writes: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
         writes_text: keeps a collection without a password as text; see `passwordless`.
-        strips_marks: removes a leading byte order mark from every text (Qt does).
+        strips_bom: removes a leading byte order mark from every text (Qt does).
         stores_xml: keeps names in XML, which cannot hold every character.
         unlock_hint: how a user unlocks it.
         default_hint: how a user gets a default collection; ``None``: as with any daemon.
@@ -55,16 +55,16 @@ class KeyringDaemon(NamedTuple):
     product: str = ""
     orders_signals: bool = False
     searches_locked: bool = False
-    takes_alias: bool = False
+    accepts_alias_path: bool = False
     search_prompts: bool = False
     hides_default: bool = False
     writes_by_prompt: bool = False
     unlocks_by_prompt: bool = False
-    empties_values: bool = False
+    returns_empty_if_lost: bool = False
     drops_attributes: bool = False
-    writes_late: bool = False
+    delays_writes: bool = False
     writes_text: bool = False
-    strips_marks: bool = False
+    strips_bom: bool = False
     stores_xml: bool = False
     unlock_hint: str = "you will be prompted to unlock it on first use"
     default_hint: str | None = None
@@ -108,7 +108,7 @@ class KeyringDaemon(NamedTuple):
         from ...model.utf8 import is_utf8
 
         with value.bytes as view:
-            stripped = self.strips_marks and view[:3] == _BYTE_ORDER_MARK.encode()
+            stripped = self.strips_bom and view[:3] == _BYTE_ORDER_MARK.encode()
             return BYTES if stripped or not is_utf8(view) else TEXT
 
     def would_corrupt(self, value: Secret) -> bool:
@@ -127,7 +127,7 @@ class KeyringDaemon(NamedTuple):
 
     def keeps_name(self, ref: Ref) -> bool:
         """Whether the daemon can store this service and this name unchanged."""
-        if self.strips_marks and any(text.startswith(_BYTE_ORDER_MARK) for text in ref):
+        if self.strips_bom and any(text.startswith(_BYTE_ORDER_MARK) for text in ref):
             return False
         if self.stores_xml:
             import re
@@ -139,10 +139,10 @@ class KeyringDaemon(NamedTuple):
 _KWALLET: Final = KeyringDaemon(
     product="KWallet",
     unlocks_by_prompt=True,
-    empties_values=True,
+    returns_empty_if_lost=True,
     drops_attributes=True,
-    writes_late=True,
-    strips_marks=True,
+    delays_writes=True,
+    strips_bom=True,
     unlock_hint="KWallet will prompt you on first use; to unlock it at login instead, give the wallet your login "
     "password",
 )
@@ -151,7 +151,7 @@ _KEEPASSXC: Final = KeyringDaemon(
     search_prompts=True,
     hides_default=True,
     writes_by_prompt=True,
-    strips_marks=True,
+    strips_bom=True,
     stores_xml=True,
     unlock_hint="unlock the database in KeePassXC, or wait to be prompted on first use",
     default_hint=EXPOSE_HINT,
@@ -160,8 +160,8 @@ _GNOME_KEYRING: Final = KeyringDaemon(
     product="GNOME Keyring",
     orders_signals=True,
     searches_locked=True,
-    takes_alias=True,
-    empties_values=True,
+    accepts_alias_path=True,
+    returns_empty_if_lost=True,
     writes_text=True,
 )
 _KINDS: Final = {

@@ -49,10 +49,10 @@ def _examine_collections(connection: KeyringConnection, deadline: Deadline) -> F
     if default is None:
         hint = daemon.default_hint or (yield from suggest_default_collection(connection, deadline))
         return [Diagnosis("problem", "default collection", "not found, so secrets cannot be stored", hint)]
-    locked = api.parse_property((yield from connection.ask(api.collection_locked(default), deadline)), "b")
+    locked = api.parse_property((yield from connection.request(api.collection_locked(default), deadline)), "b")
     if locked:
         return [Diagnosis("note", "default collection", f"{default} is locked", daemon.unlock_hint)]
-    search = yield from connection.ask(api.search(api.service_attributes(None)), deadline)
+    search = yield from connection.request(api.search(api.service_attributes(None)), deadline)
     count = sum(map(len, api.parse_search_result(search)))
     return [
         Diagnosis(

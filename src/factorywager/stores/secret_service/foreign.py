@@ -28,7 +28,7 @@ from ...model import Foreign, Ref, Secret
 from . import messages as api
 from .conversation import Conversation
 from .items import (
-    Matches,
+    SearchResult,
     convert_timestamp,
     decrypt,
     delete_item,
@@ -44,7 +44,7 @@ _SCHEMA_ATTRIBUTE: Final = "xdg:schema"
 _SERVICES: Final = ("service", "Title")  # the attributes that hold a service
 
 
-def recognise(attributes: Mapping[str, str], label: str) -> tuple[str, str, str] | None:
+def recognize_entry(attributes: Mapping[str, str], label: str) -> tuple[str, str, str] | None:
     """Writer, service and name of an item in one of the forms above; ``None`` for any other item.
 
     The name may be empty: gh, for example, stores its active token without a user.
@@ -73,7 +73,7 @@ def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[F
     )
     found = []
     for item in (yield from describe_items(conversation.connection, paths, conversation.deadline)):
-        known = recognise(item.attributes, item.label)
+        known = recognize_entry(item.attributes, item.label)
         if known is not None and service in (None, known[1]):
             found.append(
                 Foreign(*known, STORE, item.path, convert_timestamp(item.created), convert_timestamp(item.modified))
@@ -84,7 +84,7 @@ def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[F
 def _list_all_items(conversation: Conversation) -> Flow[list[str]]:
     collections = yield from conversation.connection.collections(conversation.deadline)
     yield from conversation.unlock((yield from find_locked_collections(conversation, collections)))
-    replies = yield from conversation.ask_all([api.collection_items(path) for path in collections])
+    replies = yield from conversation.request_all([api.collection_items(path) for path in collections])
     return [path for reply in replies for path in api.parse_property(check_reply(reply), "ao")]
 
 
@@ -92,8 +92,8 @@ def _list_service_items(conversation: Conversation, service: str) -> Flow[list[s
     """The items of a service: every writer has it in one of two attributes."""
     yield from unlock_default_for_search(conversation)
     yield from unlock_candidate_collections(conversation)
-    replies = yield from conversation.ask_all([api.search({attribute: service}) for attribute in _SERVICES])
-    matches = [Matches(*api.parse_search_result(check_reply(reply))) for reply in replies]
+    replies = yield from conversation.request_all([api.search({attribute: service}) for attribute in _SERVICES])
+    matches = [SearchResult(*api.parse_search_result(check_reply(reply))) for reply in replies]
     yield from conversation.unlock([path for each in matches for path in each.locked])
     return list(dict.fromkeys(path for each in matches for path in each.all))
 
@@ -105,10 +105,10 @@ def read_foreign(conversation: Conversation, entry: Foreign) -> Flow[Secret | No
     call = api.get_secret(entry.handle, conversation.connection.session)
     try:
         try:
-            reply = yield from conversation.ask(call)
+            reply = yield from conversation.request(call)
         except LockedError:  # KeePassXC locks items one by one
             yield from conversation.unlock([entry.handle])
-            reply = yield from conversation.ask(call)
+            reply = yield from conversation.request(call)
     except VanishedError:
         return None
     return decrypt(conversation.connection, api.parse_secret(reply))
@@ -129,4 +129,4 @@ def delete_foreign(conversation: Conversation, entry: Foreign) -> Flow[bool]:
 def _is_unchanged(conversation: Conversation, entry: Foreign) -> Flow[bool]:
     """Whether the item is what was listed: its path may be another program's item by now."""
     items = yield from describe_items(conversation.connection, [entry.handle], conversation.deadline)
-    return any(recognise(item.attributes, item.label) == entry[:3] for item in items)
+    return any(recognize_entry(item.attributes, item.label) == entry[:3] for item in items)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ...errors import StoreError
 
 
-class Matches(NamedTuple):
+class SearchResult(NamedTuple):
     """Paths of the items that a search found."""
 
     unlocked: list[str]
@@ -35,12 +35,12 @@ class Matches(NamedTuple):
         return self.unlocked + self.locked
 
 
-def search(conversation: Conversation, attributes: Mapping[str, str]) -> Flow[Matches]:
+def search(conversation: Conversation, attributes: Mapping[str, str]) -> Flow[SearchResult]:
     """The matches in every collection.  An empty result means that every collection could be searched."""
     yield from unlock_default_for_search(conversation)
-    matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(attributes)))))
+    matches = SearchResult(*api.parse_search_result((yield from conversation.request(api.search(attributes)))))
     if not matches.all and (yield from unlock_candidate_collections(conversation, attributes)):
-        matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(attributes)))))
+        matches = SearchResult(*api.parse_search_result((yield from conversation.request(api.search(attributes)))))
     return matches
 
 
@@ -63,7 +63,7 @@ def unlock_default_for_search(conversation: Conversation) -> Flow[None]:
     connection = conversation.connection
     if connection.daemon.search_prompts:
         default = yield from connection.default_collection(conversation.deadline)
-        if default is not None and _is_locked((yield from conversation.ask(api.collection_locked(default)))):
+        if default is not None and _is_locked((yield from conversation.request(api.collection_locked(default)))):
             yield from conversation.unlock([default])
 
 
@@ -85,7 +85,7 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
     if connection.daemon.searches_locked:
         candidates = {default}
         if locked != [default]:
-            for reply in (yield from conversation.ask_all([api.search(names) for names in _strip_schema(wanted)])):
+            for reply in (yield from conversation.request_all([api.search(names) for names in _strip_schema(wanted)])):
                 candidates.update(map(api.collection_of, api.parse_search_result(check_reply(reply))[1]))
         locked = [path for path in locked if path in candidates]
     if locked:
@@ -102,7 +102,7 @@ def _strip_schema(wanted: Iterable[Mapping[str, str]]) -> list[dict[str, str]]:
 
 def find_locked_collections(conversation: Conversation, collections: Sequence[str]) -> Flow[list[str]]:
     """The locked ones of some collections, in one round trip."""
-    replies = yield from conversation.ask_all([api.collection_locked(path) for path in collections])
+    replies = yield from conversation.request_all([api.collection_locked(path) for path in collections])
     return [path for path, reply in zip(collections, replies, strict=True) if _is_locked(reply)]
 
 
@@ -112,7 +112,7 @@ def _expect_unlocked(conversation: Conversation, collections: Sequence[str]) -> 
         raise LockedError("the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE)
 
 
-def choose_items(conversation: Conversation, matches: Matches) -> Flow[list[str]]:
+def choose_items(conversation: Conversation, matches: SearchResult) -> Flow[list[str]]:
     """Choose which of an entry's duplicate items to read: the ones that ``set`` would write.
 
     These are the default collection's, even if they are locked and others are not: another item's value may have been
@@ -140,7 +140,7 @@ def read_known(connection: KeyringConnection, ref: Ref, deadline: Deadline) -> F
         unidentified = list(paths.unidentified)
         if unidentified:
             calls = [*map(api.item_attributes, unidentified), api.get_secret(path, connection.session)]
-            *identities, reply = yield from connection.ask_all(calls, deadline)
+            *identities, reply = yield from connection.request_all(calls, deadline)
             paths.identify(unidentified, _parse_refs(identities), since)
             try:
                 encrypted = api.parse_secret(check_reply(reply))
@@ -152,7 +152,8 @@ def read_known(connection: KeyringConnection, ref: Ref, deadline: Deadline) -> F
             paths.forget(ref)
         elif paths.find(ref) == path and not paths.has_changed(path, since) and not paths.unidentified:
             secret = decrypt(connection, encrypted)
-            return None if secret.empty and connection.daemon.empties_values else secret  # `read_many` reports why
+            # If the value is lost, `read_many` reports why.
+            return None if secret.empty and connection.daemon.returns_empty_if_lost else secret
     return None
 
 
@@ -199,14 +200,14 @@ def read_many(
         calls = [
             call for path in uncertain for call in (api.get_secret(path, connection.session), api.item_attributes(path))
         ]
-        replies = yield from conversation.ask_all(calls)
+        replies = yield from conversation.request_all(calls)
         for path, reply, ref in zip(uncertain, replies[::2], _parse_refs(replies[1::2]), strict=True):
             encrypted[path] = api.parse_secret(check_reply(reply))
             if ref != items[path]:
                 raise VanishedError(path)
     found = decrypt_all(connection, [encrypted[path] for path in items])
     secrets = dict(zip(items, found, strict=True))
-    if connection.daemon.empties_values:
+    if connection.daemon.returns_empty_if_lost:
         for path in [path for path, secret in secrets.items() if secret.empty]:
             unreadable[path] = yield from _explain_empty_value(conversation, path)
             del secrets[path]
@@ -223,7 +224,7 @@ def _explain_empty_value(conversation: Conversation, path: str) -> Flow[CorruptE
     Raises:
         LockedError: the wallet is closed.
     """
-    if _is_locked((yield from conversation.ask(api.collection_locked(api.collection_of(path))))):
+    if _is_locked((yield from conversation.request(api.collection_locked(api.collection_of(path))))):
         raise LockedError(
             "the keyring was locked while it was being read",
             hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
@@ -248,7 +249,7 @@ def fetch_ciphertexts(
         for start in range(0, len(paths), MAX_SECRETS_PER_CALL)
     ]
     encrypted: dict[str, api.EncryptedValue] = {}
-    for reply in (yield from connection.ask_all(calls, deadline)):
+    for reply in (yield from connection.request_all(calls, deadline)):
         try:
             encrypted |= api.parse_secrets(check_reply(reply))
         except (LockedError, VanishedError, PlatformError):
@@ -260,7 +261,7 @@ def describe_items(
     connection: KeyringConnection, paths: Sequence[str], deadline: Deadline
 ) -> Flow[list[api.KeyringItem]]:
     """The items' properties; items that are gone by now are left out."""
-    replies = yield from connection.ask_all([api.item_properties(path) for path in paths], deadline)
+    replies = yield from connection.request_all([api.item_properties(path) for path in paths], deadline)
     items = []
     for path, reply in zip(paths, replies, strict=True):
         try:
@@ -274,7 +275,7 @@ def identify_items(connection: KeyringConnection, paths: Sequence[str], deadline
     """Return the `Ref` of each item, by path. Omits items that are not in Bun's format or no longer exist."""
     refs = {path: connection.paths.ref(path) for path in paths}
     unknown = [path for path, ref in refs.items() if ref is None]
-    replies = yield from connection.ask_all([api.item_attributes(path) for path in unknown], deadline)
+    replies = yield from connection.request_all([api.item_attributes(path) for path in unknown], deadline)
     refs |= zip(unknown, _parse_refs(replies), strict=True)
     return {path: ref for path, ref in refs.items() if ref is not None}
 
@@ -283,7 +284,7 @@ def identify_new(connection: KeyringConnection, deadline: Deadline) -> Flow[None
     """Look up the `Ref` of every item that was created or changed."""
     since = connection.paths.position
     unidentified = list(connection.paths.unidentified)
-    replies = yield from connection.ask_all([api.item_attributes(path) for path in unidentified], deadline)
+    replies = yield from connection.request_all([api.item_attributes(path) for path in unidentified], deadline)
     connection.paths.identify(unidentified, _parse_refs(replies), since)
 
 
@@ -299,7 +300,7 @@ def _parse_refs(replies: Sequence[IncomingMessage]) -> list[Ref | None]:
 
 def delete_item(conversation: Conversation, path: str) -> Flow[None]:
     """Remove one item, by a prompt if the daemon requires one (KeePassXC does for every item)."""
-    prompt = api.parse_path((yield from conversation.ask(api.delete_item(path))))
+    prompt = api.parse_path((yield from conversation.request(api.delete_item(path))))
     if prompt != api.NO_PATH:
         try:
             yield from conversation.run_prompt(prompt)

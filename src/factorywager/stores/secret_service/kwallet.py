@@ -53,12 +53,12 @@ def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadl
     remaining = deadline.remaining()
     open_deadline = deadline if remaining is not None and remaining <= _AUTOSAVE_DELAY else Deadline(_AUTOSAVE_DELAY)
     try:
-        opened = yield from connection.ask(_call(path, "open", "sxs", wallet, 0, _SECRET_SERVICE), open_deadline)
+        opened = yield from connection.request(_call(path, "open", "sxs", wallet, 0, _SECRET_SERVICE), open_deadline)
     except DeadlineError:
         if open_deadline is deadline or connection.bus.router.has_partial_message:
             raise
         # The call waits behind a dialog for another program.  A daemon that still answers has written the file by now.
-        yield from connection.ask(_call(path, "isOpen", "s", wallet), deadline)
+        yield from connection.request(_call(path, "isOpen", "s", wallet), deadline)
         return
     (handle,) = dbus.body(opened, "i")
     if handle >= 0:
@@ -66,12 +66,12 @@ def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadl
             _call(path, "sync", "is", handle, _SECRET_SERVICE),
             _call(path, "close", "ibs", handle, False, _SECRET_SERVICE),  # ends our use only
         ]
-        for reply in (yield from connection.ask_all(calls, deadline)):
+        for reply in (yield from connection.request_all(calls, deadline)):
             check_reply(reply)
 
 
 def _read_wallet_name(connection: KeyringConnection, collection: str, deadline: Deadline) -> Flow[str]:
-    label: str = api.parse_property((yield from connection.ask(api.collection_label(collection), deadline)), "s")
+    label: str = api.parse_property((yield from connection.request(api.collection_label(collection), deadline)), "s")
     return label
 
 
@@ -79,7 +79,7 @@ def _query_wallet(
     connection: KeyringConnection, wallet: str, method: str, types: str, deadline: Deadline
 ) -> Flow[tuple[str, Any] | None]:
     """The path at which the interface is, and its answer; ``None`` if it is at none."""
-    replies = yield from connection.ask_all([_call(path, method, "s", wallet) for path in _PATHS], deadline)
+    replies = yield from connection.request_all([_call(path, method, "s", wallet) for path in _PATHS], deadline)
     for path, reply in zip(_PATHS, replies, strict=True):
         try:
             return path, dbus.body(check_reply(reply), types)[0]

@@ -53,7 +53,9 @@ def _writes_escapes(conversation: Conversation, collection: str, path: str) -> F
     """
     yield from conversation.unlock([collection])
     secret = encrypt_value(conversation.connection, Secret(b"\\"))
-    item, _ = api.parse_object_and_prompt((yield from conversation.ask(api.create_item(collection, _PROBE, secret))))
+    item, _ = api.parse_object_and_prompt(
+        (yield from conversation.request(api.create_item(collection, _PROBE, secret)))
+    )
     try:
         with open(path, "rb") as file, mmap(file.fileno(), 0, access=ACCESS_READ) as text:
             return text.find(b"\nsecret=\\\n") < 0

@@ -55,7 +55,9 @@ class DaemonPrompts:
         yield from self._wait_for_turn(terms)
         try:
             # Another caller may have unlocked them while this one waited; then no prompt is needed.
-            opened, prompt = api.parse_unlock_result((yield from connection.ask(api.unlock(objects), terms.deadline)))
+            opened, prompt = api.parse_unlock_result(
+                (yield from connection.request(api.unlock(objects), terms.deadline))
+            )
             if prompt == api.NO_PATH:
                 if not set(objects) <= set(opened):
                     raise LockedError(

@@ -97,14 +97,14 @@ class RetryPolicy(NamedTuple):
 
     Attributes:
         event: the event to apply to the connection, if any.
-        again: the maximum number of restarts; ``None`` to retry until the deadline.
-        at_once: how many restarts happen without a pause.
+        max_retries: the maximum number of restarts; ``None`` to retry until the deadline.
+        immediate_retries: how many restarts happen without a pause.
         pause: the pause before later restarts, in seconds.
     """
 
     event: ConnectionEvent | None
-    again: int | None
-    at_once: int = 0
+    max_retries: int | None
+    immediate_retries: int = 0
     pause: float = 0.0
 
 
@@ -122,12 +122,12 @@ FailureKind: TypeAlias = Literal[
 RETRIES: Final[Mapping[FailureKind, RetryPolicy]] = {
     # Another program deleted an item between our search and our call.  If that goes on, the daemon may contradict
     # itself, so it is asked less often: 5 and 10 ms are our choice.
-    "object vanished": RetryPolicy(event=None, again=None, at_once=5, pause=0.01),
+    "object vanished": RetryPolicy(event=None, max_retries=None, immediate_retries=5, pause=0.01),
     # These two share one reconnect: a daemon that loses the second as well is reported.
-    "session lost": RetryPolicy(event="session lost", again=1),
-    "connection ended": RetryPolicy(event="connection ended", again=1),
-    "message torn": RetryPolicy(event="message torn", again=0),
-    "other": RetryPolicy(event=None, again=0),
+    "session lost": RetryPolicy(event="session lost", max_retries=1),
+    "connection ended": RetryPolicy(event="connection ended", max_retries=1),
+    "message torn": RetryPolicy(event="message torn", max_retries=0),
+    "other": RetryPolicy(event=None, max_retries=0),
 }
 
 # Reads by a known path before the entry is searched for: while others change the collection without end, every

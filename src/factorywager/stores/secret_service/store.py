@@ -11,8 +11,8 @@ from ...model import Ref, Secret
 from ..store import Options, Terms
 from . import messages as api
 from .connection import KeyringConnections
-from .conversation import Conversation, drop_if_torn, run_conversation
-from .items import Matches, choose_items, delete_item, read_entry, read_known, search
+from .conversation import Conversation, drop_if_truncated, run_conversation
+from .items import SearchResult, choose_items, delete_item, read_entry, read_known, search
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
 
@@ -130,7 +130,7 @@ class SecretServiceStore:
         def act(conversation: Conversation) -> Flow[dict[str, StoreError | None]]:
             outcomes = yield from write_each(conversation, service, values, acknowledged)
             if any(outcomes.values()):
-                drop_if_torn(self._connections, conversation.connection)
+                drop_if_truncated(self._connections, conversation.connection)
             return outcomes
 
         acknowledged: set[str] = set()
@@ -208,7 +208,7 @@ class SecretServiceStore:
         return run_conversation(self._connections, self._prompts, terms, act)
 
 
-def _search(conversation: Conversation, ref: Ref) -> Flow[Matches]:
+def _search(conversation: Conversation, ref: Ref) -> Flow[SearchResult]:
     if not conversation.connection.daemon.keeps_name(ref):
-        return Matches([], [])  # the daemon would search for a different name
+        return SearchResult([], [])  # the daemon would search for a different name
     return (yield from search(conversation, api.attributes(ref)))

@@ -42,7 +42,7 @@ class ItemWatch:
         """Subscribe, and learn which entries there are now."""
         connection = conversation.connection
         # Signals of earlier changes may still be on their way; they arrive before the reply to any call.
-        yield from conversation.ask(api.read_alias("default"))
+        yield from conversation.request(api.read_alias("default"))
         subscription = connection.bus.router.subscribe(
             lambda signal: (
                 (api.is_item_signal(signal) and dbus.sender(signal) == connection.owner) or api.is_owner_change(signal)

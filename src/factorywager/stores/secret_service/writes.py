@@ -19,7 +19,7 @@ from . import messages as api
 from .connection import KeyringConnection, encrypt_value
 from .conversation import Conversation
 from .daemon import EXPOSE_HINT
-from .items import Matches, delete_item, unlock_default_for_search
+from .items import SearchResult, delete_item, unlock_default_for_search
 from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 _NO_COLLECTION_HINT = (
@@ -61,10 +61,10 @@ def write_each(
             outcomes[name] = _make_unsafe_value_error()
         values = {name: value for name, value in values.items() if name not in outcomes}
     try:
-        collection = api.DEFAULT_ALIAS if daemon.takes_alias else (yield from _ensure_collection(conversation))
+        collection = api.DEFAULT_ALIAS if daemon.accepts_alias_path else (yield from _ensure_collection(conversation))
         outcomes |= yield from _write(conversation, collection, service, values, acknowledged)
     except VanishedError:
-        if not daemon.takes_alias:
+        if not daemon.accepts_alias_path:
             raise
         collection = yield from _ensure_collection(conversation)  # nothing has the alias
         outcomes |= yield from _write(conversation, collection, service, values, acknowledged)
@@ -73,7 +73,7 @@ def write_each(
         collection = yield from _ensure_collection(conversation)
         yield from conversation.unlock([collection])
         outcomes |= yield from _write(conversation, collection, service, locked, acknowledged)
-    if daemon.writes_late and acknowledged:
+    if daemon.delays_writes and acknowledged:
         try:
             yield from conversation.save([collection])
         except (StaleSessionError, UnavailableError):
@@ -96,7 +96,7 @@ def check_writes(conversation: Conversation, service: str, values: Mapping[str, 
         if not conversation.terms.interactive:
             raise (yield from _make_no_collection_error(conversation))
         return
-    locked: bool = api.parse_property((yield from conversation.ask(api.collection_locked(collection))), "b")
+    locked: bool = api.parse_property((yield from conversation.request(api.collection_locked(collection))), "b")
     if locked:
         yield from conversation.unlock([collection])
 
@@ -135,7 +135,7 @@ def _write(
     ]
     arrived: list[IncomingMessage | None] = []
     try:
-        yield from conversation.ask_all(calls, arrived)
+        yield from conversation.request_all(calls, arrived)
     finally:
         replies = iter(arrived)
         replies_by_ref = {ref: (next(replies, None), None if ref in known else next(replies, None)) for ref in refs}
@@ -143,7 +143,7 @@ def _write(
     created = {ref: reply for ref, (reply, _) in replies_by_ref.items() if reply is not None}
     matching = {ref: reply for ref, (_, reply) in replies_by_ref.items() if reply is not None}
     if not _is_undisturbed(connection, known, created, since):
-        searches = yield from conversation.ask_all([api.search(api.attributes(ref)) for ref in known])
+        searches = yield from conversation.request_all([api.search(api.attributes(ref)) for ref in known])
         matching |= zip(known, searches, strict=True)
     for ref in known.keys() - matching.keys():
         connection.remember(ref, known[ref], max(reply.position for reply in created.values()))
@@ -201,7 +201,7 @@ def _finish(
     collection = api.collection_of(item)
     duplicates = [path for path in unlocked if path != item and api.collection_of(path) == collection]
     if duplicates:
-        yield from conversation.ask_all([api.delete_item(path) for path in duplicates])
+        yield from conversation.request_all([api.delete_item(path) for path in duplicates])
     elif [*unlocked, *locked] == [item]:
         connection.remember(ref, item, matching.position)
 
@@ -214,18 +214,18 @@ def _write_to_keepassxc(conversation: Conversation, collection: str, ref: Ref, v
     is run.
     """
     connection = conversation.connection
-    matches = Matches(*api.parse_search_result((yield from conversation.ask(api.search(api.attributes(ref))))))
+    matches = SearchResult(*api.parse_search_result((yield from conversation.request(api.search(api.attributes(ref))))))
     existing = [path for path in matches.all if api.collection_of(path) == collection]
     secret = encrypt_value(connection, value)
     if not existing:
-        created = yield from conversation.ask(api.create_item(collection, ref, secret))
+        created = yield from conversation.request(api.create_item(collection, ref, secret))
         _, prompt = api.parse_object_and_prompt(created)
         yield from conversation.run_prompt(prompt, silent=True)
         return
     item, *duplicates = existing
     if item in matches.locked:
         yield from conversation.unlock([item])
-    yield from conversation.ask(api.set_secret(item, secret))
+    yield from conversation.request(api.set_secret(item, secret))
     for duplicate in duplicates:
         yield from delete_item(conversation, duplicate)
 
@@ -277,7 +277,7 @@ def _ensure_collection(conversation: Conversation) -> Flow[str]:
     if connection.daemon.hides_default:
         # CreateCollection would open its dialog for a new database.
         raise _make_hidden_database_error()
-    reply = yield from conversation.ask(api.create_collection("Login", "default"))
+    reply = yield from conversation.request(api.create_collection("Login", "default"))
     created, prompt = api.parse_object_and_prompt(reply)
     if prompt != api.NO_PATH:
         try:

@@ -58,9 +58,9 @@ class VaultAccess:
 
     def _reset(self) -> None:
         self._opened: OpenVault | None = None
-        self._openings = 0
-        self._seen_copy = ""  # the generation whose copy was looked for
-        self._without_copy: VaultHeader | None = None
+        self._open_count = 0
+        self._checked_generation = ""  # the generation whose copy was looked for
+        self._header_needing_copy: VaultHeader | None = None
         self._lock = OneAtATime("the vault")
         self._opening = Lock("the vault, which another thread is opening,")
 
@@ -85,10 +85,10 @@ class VaultAccess:
             ReopenNeeded: there has never been a vault.
         """
         result = yield from self._run(self.writing, action, terms)
-        if self._without_copy is not None:
+        if self._header_needing_copy is not None:
             from .header_copies import add_missing_copy
 
-            header, self._without_copy = self._without_copy, None
+            header, self._header_needing_copy = self._header_needing_copy, None
             yield from add_missing_copy(self, header, terms)
         return result
 
@@ -119,20 +119,20 @@ class VaultAccess:
                     raise
                 repaired = True
 
-    def open(self, terms: Terms, *, moving: bool = False) -> Flow[bool]:
+    def open(self, terms: Terms, *, is_rekeying: bool = False) -> Flow[bool]:
         """Open the current generation of the vault. Return ``False`` if there has never been a vault.
 
         Args:
-            moving: see `VaultKeys.open`.
+            is_rekeying: see `VaultKeys.open`.
 
         Raises:
             UnavailableError: there was one, open here, and it has vanished (an unmounted volume): its entries are not
                 missing, and a new vault must not take its place.
         """
-        openings = self._openings
+        openings = self._open_count
         yield self._opening.acquire(terms.deadline)
         try:
-            if self._openings != openings and self._opened is not None and not moving:
+            if self._open_count != openings and self._opened is not None and not is_rekeying:
                 return True  # another caller has opened it meanwhile, perhaps the first of a thousand
             while True:
                 was_opened = self._was_opened
@@ -153,7 +153,7 @@ class VaultAccess:
                 if opened is not None and opened.identity == current.identity:
                     yield Work(partial(self.home.check_identity, opened.identity), terms.deadline)
                 try:
-                    master: LockedBuffer = yield from self.keys.open(current.header, terms, moving=moving)
+                    master: LockedBuffer = yield from self.keys.open(current.header, terms, is_rekeying=is_rekeying)
                 except (NotFoundError, AuthenticationError):
                     # a rekey at this moment removes the key that the header named
                     if (yield Work(self.home.identity, terms.deadline)) == current.identity:
@@ -189,7 +189,7 @@ class VaultAccess:
             with self._exclusive(terms.deadline):
                 before, self._opened = self._opened, opened
                 self._was_opened = True
-                self._openings += 1
+                self._open_count += 1
                 if before is not None:
                     before.engine.close()
             return True
@@ -209,7 +209,7 @@ class VaultAccess:
         except OSError:
             return False
         is_same = opened.file == (found.st_dev, found.st_ino) and opened.identity == self.home.identity()
-        return is_same and not opened.engine.collected
+        return is_same and not opened.engine.was_garbage_collected
 
     @contextmanager
     def borrow(self, deadline: Deadline) -> Iterator[OpenVault]:
@@ -233,12 +233,12 @@ class VaultAccess:
             if not self._is_current(opened):
                 raise ReopenNeeded
             generation = opened.header.generation
-            if self._seen_copy != generation:
-                self._seen_copy = generation
+            if self._checked_generation != generation:
+                self._checked_generation = generation
                 # left by a rekey that was killed before it replaced this generation
                 self.home.discard(f"vault-{generation}.header")
                 if not self.home.has(f"vault-{generation}.copy"):
-                    self._without_copy = opened.header
+                    self._header_needing_copy = opened.header
             yield opened
 
     def stamp(self) -> Stamp | None:
@@ -253,7 +253,7 @@ class VaultAccess:
                 return None
             opened.engine.set_deadline(Deadline(0))  # not even for a writer that is committing
             # Each connection counts from its own start, so the stamps of two must differ.
-            return (self._openings, *opened.engine.changes())
+            return (self._open_count, *opened.engine.changes())
         except StoreError:
             return None
         finally:

@@ -55,12 +55,12 @@ class DryRunVaultAdmin(VaultAdmin):
         key_file: str | None = None,
         progress: OnProgress = ignore_progress,
     ) -> Flow[VaultState]:
-        header = yield from self._open_header(terms, moving=True)
+        header = yield from self._open_header(terms, is_rekeying=True)
         if header is None:
             raise self._make_not_found_error()
         yield Work(lambda: strays.reject_conflicting_copies(self._access.home, header), terms.deadline)
         yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
-        yield from self._check_keys(mode or header.mode, terms, ask, key_file=key_file, after=header)
+        yield from self._check_keys(mode or header.mode, terms, ask, key_file=key_file, old_header=header)
         return (yield from self.status(terms))
 
     def repair(self, terms: Terms, progress: OnProgress = ignore_progress) -> Flow[RepairResult]:
@@ -92,9 +92,9 @@ class DryRunVaultAdmin(VaultAdmin):
 
         yield Work(check, terms.deadline)
 
-    def _open_header(self, terms: Terms, *, moving: bool = False) -> Flow[VaultHeader | None]:
+    def _open_header(self, terms: Terms, *, is_rekeying: bool = False) -> Flow[VaultHeader | None]:
         """The header of the vault, which the key is known to open; ``None`` if there is no vault."""
-        if not (yield from self._access.open(terms, moving=moving)):
+        if not (yield from self._access.open(terms, is_rekeying=is_rekeying)):
             return None
         current = yield Work(self._access.home.read, terms.deadline)
         header: VaultHeader = current.header
@@ -112,13 +112,13 @@ class DryRunVaultAdmin(VaultAdmin):
         ask: PassphrasePrompt | None,
         *,
         key_file: str | None = None,
-        after: VaultHeader | None = None,
+        old_header: VaultHeader | None = None,
     ) -> Flow[None]:
         """Raise what `VaultKeys.make` and `VaultKeys.store` would raise, as far as that can be known without
         writing."""
         keys = self._access.keys
-        if mode is Mode.PASSPHRASE or (mode is Mode.KEY_FILE and after is not None):
-            header, key = yield from keys.make("", mode, terms, ask, key_file=key_file, after=after)
+        if mode is Mode.PASSPHRASE or (mode is Mode.KEY_FILE and old_header is not None):
+            header, key = yield from keys.make("", mode, terms, ask, key_file=key_file, old_header=old_header)
             key.wipe()
             if os.path.isabs(header.key_file):
                 directory = os.path.dirname(header.key_file)

@@ -49,7 +49,7 @@ class VaultEngine:
     """One connection, for one thread at a time and never for a forked child.
 
     Attributes:
-        collected: whether the collector has closed it, before a `__del__` that still uses it.
+        was_garbage_collected: whether the collector has closed it, before a `__del__` that still uses it.
 
     Raises (every method): what `translate` makes of the engine's errors.
     """
@@ -57,7 +57,7 @@ class VaultEngine:
     def __init__(self, path: str, key: LockedBuffer | None, deadline: Deadline) -> None:
         self.path = path
         self._owns_connection = False  # whether there is a connection, and it is this process's
-        self.collected = False
+        self.was_garbage_collected = False
         self._busy = BusyHandler(deadline)
         forks.reset_in_child(self)
         with fork_guard:
@@ -221,7 +221,7 @@ class VaultEngine:
             _leak(self._connection)
 
     def __del__(self) -> None:
-        self.collected = True
+        self.was_garbage_collected = True
         try:
             if self._owns_connection and fork_guard.try_enter():  # at any moment, on any thread: it must not wait
                 self._connection.close(True)

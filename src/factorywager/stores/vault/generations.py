@@ -37,7 +37,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
     home = access.home
     yield Work(home.prepare, terms.deadline)
     access.keys.pin.check_new(mode)
-    draft_header, key = yield from access.keys.make(new_identity(), mode, terms, ask, after=None)
+    draft_header, key = yield from access.keys.make(new_identity(), mode, terms, ask, old_header=None)
     header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=False)
     failed = False
 
@@ -57,10 +57,10 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
         first: bool = yield Work(work, terms.deadline)
     except StoreError:
         if failed:
-            yield from access.keys.withdraw(header, terms)
+            yield from access.keys.remove_uncommitted_key(header, terms)
         raise
     if not first:
-        yield from access.keys.withdraw(header, terms)
+        yield from access.keys.remove_uncommitted_key(header, terms)
         return False
     access.keys.pin.record_change(mode)
     yield from _adopt(access, header, master, terms)
@@ -92,7 +92,7 @@ def rekey(
         yield Work(lambda: strays.reject_conflicting_copies(access.home, old_header), terms.deadline)  # noqa: B023
         new_mode = mode or old_header.mode
         draft_header, key = yield from access.keys.make(
-            old_header.vault, new_mode, terms, ask, key_file=key_file, after=old_header
+            old_header.vault, new_mode, terms, ask, key_file=key_file, old_header=old_header
         )
         header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=True)
         failed = False
@@ -108,12 +108,12 @@ def rekey(
         try:
             stale: list[VaultHeader] = yield Work(work, terms.deadline)
         except ReopenNeeded:  # another process has rekeyed it first
-            yield from access.keys.withdraw(header, terms)
+            yield from access.keys.remove_uncommitted_key(header, terms)
             continue
         except StoreError:
             # Unless the thread has ended and failed, it may still commit (asyncio's deadline): that key must stay.
             if failed:
-                yield from access.keys.withdraw(header, terms)
+                yield from access.keys.remove_uncommitted_key(header, terms)
             raise
         for old in stale:
             yield from access.keys.remove(old, terms)
@@ -194,7 +194,7 @@ def _repair_generation(
         saved: RepairResult = yield Work(work, terms.deadline)
     except (StoreError, ReopenNeeded):
         if failed:  # see `rekey`
-            yield from access.keys.withdraw(header, terms)
+            yield from access.keys.remove_uncommitted_key(header, terms)
         raise
     if old_header.mode is Mode.PASSPHRASE:
         yield from access.keys.remove(
@@ -305,7 +305,7 @@ def _open_current_header(access: VaultAccess, terms: Terms) -> Flow[VaultHeader]
             return opened.header
 
     while True:
-        if not (yield from access.open(terms, moving=True)):
+        if not (yield from access.open(terms, is_rekeying=True)):
             raise ReopenNeeded
         try:
             header: VaultHeader = yield Work(work, terms.deadline)
@@ -334,7 +334,7 @@ def _prepare_generation(
         # The proposal first: if this process is killed, it shows the next rekey which key to remove.
         yield Work(lambda: access.home.propose(header), terms.deadline)
         try:
-            yield from access.keys.store(header, key, terms, made=must_be_new)
+            yield from access.keys.store(header, key, terms, must_be_new=must_be_new)
             store = access.keys.os_store() if header.mode is Mode.SEALED else None
             spare = yield from header_copies.build_spare_key(store, header, key, terms)
             yield Work(lambda: header_copies.write(access.home, header, spare, proposed=True), terms.deadline)
@@ -372,7 +372,7 @@ def _replace(
         if opened.header != before:
             raise ReopenNeeded
         # Before the commit: another process that is rekeying needs the lock held here, and will get `ReopenNeeded`.
-        stale = strays.sweep(home, before, header)
+        stale = strays.remove_stale_generations(home, before, header)
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():

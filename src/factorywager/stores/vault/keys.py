@@ -37,7 +37,7 @@ from .wire import (
     encode_hex_key,
     new_identity,
     random_key,
-    stretch,
+    stretch_passphrase,
     unwrap,
 )
 
@@ -70,12 +70,11 @@ class VaultKeys:
         self._ask = ask
         self._created_key_files: set[str] = set()  # key files outside the directory that a rekey under way has made
 
-    def open(self, header: VaultHeader, terms: Terms, *, moving: bool = False) -> Flow[LockedBuffer]:
+    def open(self, header: VaultHeader, terms: Terms, *, is_rekeying: bool = False) -> Flow[LockedBuffer]:
         """The master key, which the caller wipes.
 
         Args:
-            moving: whether a rekey is to bring the vault from one mode or key file to another, so that the settings
-                may name the new one already.
+            is_rekeying: whether a rekey will follow. The settings may then already specify the new mode or key file.
 
         Raises:
             LockedError: a passphrase is needed, and there is no user to ask for it.
@@ -83,32 +82,32 @@ class VaultKeys:
             NotFoundError: the key file, or the entry in the OS store, is missing.
         """
         if header.mode is Mode.PASSPHRASE:
-            cached: LockedBuffer | None = yield Work(lambda: self._find_cached_key(header, moving), terms.deadline)
+            cached: LockedBuffer | None = yield Work(lambda: self._find_cached_key(header, is_rekeying), terms.deadline)
             if cached is not None:
                 return cached
-        key, master = yield from self.open_with_wrapping_key(header, terms, moving=moving)
+        key, master = yield from self.open_with_wrapping_key(header, terms, is_rekeying=is_rekeying)
         key.wipe()
         return master
 
     def open_with_wrapping_key(
-        self, header: VaultHeader, terms: Terms, *, moving: bool = False
+        self, header: VaultHeader, terms: Terms, *, is_rekeying: bool = False
     ) -> Flow[tuple[LockedBuffer, LockedBuffer]]:
         """The key that encrypts a header's master key, and the master key; the caller wipes both.
 
         Args:
-            moving: see `open`.
+            is_rekeying: see `open`.
 
         Raises:
             StoreError: see `open`.
         """
-        if not moving:
+        if not is_rekeying:
             self.pin.check(header.mode)
         if header.mode is Mode.SEALED:
             key = yield from self._from_os_store(header, terms)
             return _unwrap_or_raise(header, key, "the key in the keyring does not open this vault")
         if header.mode is Mode.KEY_FILE:
             found: tuple[LockedBuffer, LockedBuffer] = yield Work(
-                lambda: self._from_file(header, moving), terms.deadline
+                lambda: self._from_file(header, is_rekeying), terms.deadline
             )
             return found
         passphrase: Secret = yield Work(lambda: self._passphrase(terms), terms.deadline)
@@ -129,38 +128,38 @@ class VaultKeys:
         ask: PassphrasePrompt | None,
         *,
         key_file: str | None = None,
-        after: VaultHeader | None,
+        old_header: VaultHeader | None,
     ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
         """A header for a new generation, its master key still unwrapped, and the key to wrap it with.
 
         Args:
             ask: returns the new passphrase; without it, ``FACTORYWAGER_VAULT_PASSPHRASE_FILE`` names its file.
             key_file: where the new key will be; by default at the path in the settings, else in the vault's directory.
-            after: the header that a rekey replaces.  Its key, which may have leaked, must not open what comes now.
+            old_header: the header that a rekey replaces.  Its key, which may have leaked, must not open what comes now.
 
         Raises:
             ConflictError: a rekey would take a key that exists already.
         """
         header = VaultHeader(vault, new_identity(), mode)
         if mode is Mode.PASSPHRASE:
-            return (yield from self._from_new_passphrase(header, ask or self._passphrase_file, terms, after))
+            return (yield from self._from_new_passphrase(header, ask or self._passphrase_file, terms, old_header))
         if mode is Mode.KEY_FILE:
             path = os.path.realpath(key_file) if key_file else self.find_external_key_file()
             if path is None:
                 return header._replace(key_file=f"vault-{header.generation}.key"), random_key()
             self._check_key_path(path)
             header = header._replace(key_file=path)
-            if after is None:
+            if old_header is None:
                 return header, (yield Work(lambda: read_or_create_key(path), terms.deadline))
             if os.path.lexists(path):
                 raise _make_key_exists_error(path)
         return header, random_key()
 
-    def store(self, header: VaultHeader, key: LockedBuffer, terms: Terms, *, made: bool) -> Flow[None]:
+    def store(self, header: VaultHeader, key: LockedBuffer, terms: Terms, *, must_be_new: bool) -> Flow[None]:
         """Put a new generation's key where `open` looks for it.
 
         Args:
-            made: whether a key file outside the vault's directory must be new; else `make` has found or made it.
+            must_be_new: whether a key file outside the vault's directory must be new; else `make` has found or made it.
         """
         if header.mode is Mode.SEALED:
             value = Secret.adopt(encode_hex_key(key))
@@ -171,7 +170,7 @@ class VaultKeys:
             finally:
                 value.wipe()
         elif header.mode is Mode.KEY_FILE:
-            yield Work(lambda: self._write_key_file(header.key_file, key, made=made), terms.deadline)
+            yield Work(lambda: self._write_key_file(header.key_file, key, must_be_new=must_be_new), terms.deadline)
 
     def _check_key_path(self, path: str) -> None:
         """Reject a name that the vault gives to its own files: a rekey would remove it with those of old generations.
@@ -186,17 +185,17 @@ class VaultKeys:
                 hint="choose another name, or a path outside the vault's directory",
             )
 
-    def _write_key_file(self, name: str, key: LockedBuffer, *, made: bool) -> None:
+    def _write_key_file(self, name: str, key: LockedBuffer, *, must_be_new: bool) -> None:
         if not os.path.isabs(name):
             create_private(self._home.file(name), key.view, FAILURES)
-        elif made:
+        elif must_be_new:
             from ...system.files.writing import create_atomically
 
             if not create_atomically(name, key.view, FAILURES):
                 raise _make_key_exists_error(name)
             self._created_key_files.add(name)
 
-    def withdraw(self, header: VaultHeader, terms: Terms) -> Flow[None]:
+    def remove_uncommitted_key(self, header: VaultHeader, terms: Terms) -> Flow[None]:
         """Remove what `store` put outside the vault's directory, of a generation that will never be committed."""
         if header.key_file in self._created_key_files:
             self._created_key_files.discard(header.key_file)
@@ -221,11 +220,11 @@ class VaultKeys:
             self._os_store = open_native(self._home.settings)
         return self._os_store
 
-    def _from_file(self, header: VaultHeader, moving: bool) -> tuple[LockedBuffer, LockedBuffer]:
+    def _from_file(self, header: VaultHeader, is_rekeying: bool) -> tuple[LockedBuffer, LockedBuffer]:
         recorded = header.key_file if os.path.isabs(header.key_file) else self._home.file(header.key_file)
         configured = self.find_external_key_file()
         # A key file that the user has named is the only one: a vault that opens with another is not the user's.
-        is_exclusive = configured and not moving and self.pin.is_enforced()
+        is_exclusive = configured and not is_rekeying and self.pin.is_enforced()
         paths = [path for path in (configured, None if is_exclusive else recorded) if path]
         found, damage = False, None
         for path in paths:
@@ -241,7 +240,7 @@ class VaultKeys:
             if master is not None:
                 if path == configured:
                     self.pin.record_match(Mode.KEY_FILE)
-                elif configured and not moving:
+                elif configured and not is_rekeying:
                     self.pin.warn(f"its key file is {recorded}, so {configured} is ignored")
                 return key, master
             key.wipe()
@@ -267,11 +266,11 @@ class VaultKeys:
             store=STORE,
         )
 
-    def _find_cached_key(self, header: VaultHeader, moving: bool) -> LockedBuffer | None:
+    def _find_cached_key(self, header: VaultHeader, is_rekeying: bool) -> LockedBuffer | None:
         """The master key, if the kernel keeps it."""
         from . import kernel_keyring
 
-        if not moving:
+        if not is_rekeying:
             self.pin.check(header.mode)
         cached = kernel_keyring.find(header)
         return None if cached is None else cached.master
@@ -300,7 +299,7 @@ class VaultKeys:
             yield with_bom
 
     def _from_new_passphrase(
-        self, header: VaultHeader, ask: Callable[[], Secret | None], terms: Terms, after: VaultHeader | None
+        self, header: VaultHeader, ask: Callable[[], Secret | None], terms: Terms, old_header: VaultHeader | None
     ) -> Flow[tuple[VaultHeader, LockedBuffer]]:
         passphrase: Secret | None = yield Work(ask, terms.deadline)
         if passphrase is None:
@@ -311,9 +310,9 @@ class VaultKeys:
             )
         if passphrase.empty:
             raise ArgumentValueError("the new passphrase is empty", hint="use a passphrase of several words")
-        if after is not None and after.mode is Mode.PASSPHRASE:
-            old_key = yield from _derive_passphrase_key(Secret(passphrase.bytes), after, terms)
-            if _can_open(after, old_key):
+        if old_header is not None and old_header.mode is Mode.PASSPHRASE:
+            old_key = yield from _derive_passphrase_key(Secret(passphrase.bytes), old_header, terms)
+            if _can_open(old_header, old_key):
                 passphrase.wipe()
                 raise ConflictError(
                     "the new passphrase is the same as the current one",
@@ -336,7 +335,7 @@ class VaultKeys:
             recovered = yield from recover_stored_key(self._home, os_store, header, terms)
             if recovered is not None:
                 with suppress(StoreError):  # it is enough to open the vault now
-                    yield from self.store(header, recovered, terms, made=False)
+                    yield from self.store(header, recovered, terms, must_be_new=False)
                 return recovered
             raise damage or NotFoundError(
                 f"the vault's key ({ref}) was not found in the {os_store.name} store",
@@ -369,7 +368,7 @@ def _derive_passphrase_key(passphrase: Secret, header: VaultHeader, terms: Terms
 
     def work() -> LockedBuffer:
         with fork_guard, passphrase.lease() as view:
-            return stretch(view, header)
+            return stretch_passphrase(view, header)
 
     key: LockedBuffer = yield Abandonable(work, terms.deadline, "key derivation from the passphrase did not finish")
     return key

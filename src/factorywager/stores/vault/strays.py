@@ -37,7 +37,7 @@ def reject_conflicting_copies(home: VaultDirectory, current: VaultHeader) -> Non
             )
 
 
-def sweep(home: VaultDirectory, before: VaultHeader, after: VaultHeader) -> list[VaultHeader]:
+def remove_stale_generations(home: VaultDirectory, before: VaultHeader, after: VaultHeader) -> list[VaultHeader]:
     """Remove what killed processes have left of generations that are not current.
 
     Returns:

@@ -306,7 +306,7 @@ def unwrap(header: VaultHeader, key: LockedBuffer) -> LockedBuffer | None:
     return master
 
 
-def stretch(passphrase: memoryview, header: VaultHeader) -> LockedBuffer:
+def stretch_passphrase(passphrase: memoryview, header: VaultHeader) -> LockedBuffer:
     """The key derived from a passphrase: Argon2id (RFC 9106) at the header's cost."""
     from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
