@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
 from .api.body import SecretsBody
-from .api.configuration import ConfigBody, ManagerBody
-from .api.rotation import RotationBody
-from .api.sync import SyncBody
+from .api.configuration import HybridConfigBase, SecretsManagerBase
+from .api.rotation import RotationBase
+from .api.sync import SyncBase
 from .errors import StoreError
 from .flow.verb import Asynchronous
 from .model import Ref
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
         Text,
         VersionSignature,
     )
-    from .api.project import More, Where
+    from .api.project import ProjectLookupOptions, ResolveOptions
     from .model import Change, Version
     from .model.partial_values import PartialValues
 
@@ -101,7 +101,7 @@ class AsyncSecrets(Asynchronous, SecretsBody):
                 watch.close()
 
     @staticmethod
-    async def _at_once(service: str, names: tuple[str, ...], value: T) -> T:
+    async def _wrap_cached_value(service: str, names: tuple[str, ...], value: T) -> T:
         return value
 
     async def aclose(self) -> None:
@@ -115,23 +115,23 @@ class AsyncSecrets(Asynchronous, SecretsBody):
         await self.aclose()
 
 
-class SecretsManager(Asynchronous, ManagerBody):
-    __doc__ = ManagerBody.__doc__
+class SecretsManager(Asynchronous, SecretsManagerBase):
+    __doc__ = SecretsManagerBase.__doc__
     _make_secrets = AsyncSecrets
 
 
-class Rotation(Asynchronous, RotationBody):
-    __doc__ = RotationBody.__doc__
+class Rotation(Asynchronous, RotationBase):
+    __doc__ = RotationBase.__doc__
     _make_secrets = AsyncSecrets
 
 
-class Sync(Asynchronous, SyncBody):
-    __doc__ = SyncBody.__doc__
+class Sync(Asynchronous, SyncBase):
+    __doc__ = SyncBase.__doc__
     _make_secrets = AsyncSecrets
 
 
-class HybridConfig(Asynchronous, ConfigBody):
-    __doc__ = ConfigBody.__doc__
+class HybridConfig(Asynchronous, HybridConfigBase):
+    __doc__ = HybridConfigBase.__doc__
     _make_secrets = AsyncSecrets
 
     async def aclose(self) -> None:
@@ -148,7 +148,7 @@ class HybridConfig(Asynchronous, ConfigBody):
         await self.aclose()
 
 
-async def resolve(name: str, **where: Unpack[Where]) -> str:
+async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
     """Return the value of a variable declared in the manifest, from the first of its sources that has one.
 
     Args:
@@ -173,7 +173,7 @@ async def resolve(name: str, **where: Unpack[Where]) -> str:
     return await run(project.resolve(name, where))
 
 
-async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> dict[str, str]:
+async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLookupOptions]) -> dict[str, str]:
     """Return the values of several declared variables, by name. Optional variables without a value are omitted.
 
     Args:
@@ -193,7 +193,7 @@ async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]
 
 
 async def load(
-    directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[More]
+    directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[ResolveOptions]
 ) -> bool:
     """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
 

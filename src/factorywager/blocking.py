@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
 from .api.body import SecretsBody
-from .api.configuration import ConfigBody, ManagerBody
-from .api.rotation import RotationBody
-from .api.sync import SyncBody
+from .api.configuration import HybridConfigBase, SecretsManagerBase
+from .api.rotation import RotationBase
+from .api.sync import SyncBase
 from .errors import StoreError
 from .flow.blocking import run
 from .flow.verb import Blocking
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
         Text,
         VersionSignature,
     )
-    from .api.project import More, Where
+    from .api.project import ProjectLookupOptions, ResolveOptions
     from .model import Change, Version
     from .model.partial_values import PartialValues
     from .stores.abilities import Watch
@@ -136,23 +136,23 @@ class Changes:
             self._watch.close()
 
 
-class SecretsManager(Blocking, ManagerBody):
-    __doc__ = ManagerBody.__doc__
+class SecretsManager(Blocking, SecretsManagerBase):
+    __doc__ = SecretsManagerBase.__doc__
     _make_secrets = Secrets
 
 
-class Rotation(Blocking, RotationBody):
-    __doc__ = RotationBody.__doc__
+class Rotation(Blocking, RotationBase):
+    __doc__ = RotationBase.__doc__
     _make_secrets = Secrets
 
 
-class Sync(Blocking, SyncBody):
-    __doc__ = SyncBody.__doc__
+class Sync(Blocking, SyncBase):
+    __doc__ = SyncBase.__doc__
     _make_secrets = Secrets
 
 
-class HybridConfig(Blocking, ConfigBody):
-    __doc__ = ConfigBody.__doc__
+class HybridConfig(Blocking, HybridConfigBase):
+    __doc__ = HybridConfigBase.__doc__
     _make_secrets = Secrets
 
     def close(self) -> None:
@@ -169,7 +169,7 @@ class HybridConfig(Blocking, ConfigBody):
         self.close()
 
 
-def resolve(name: str, **where: Unpack[Where]) -> str:
+def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
     """Return the value of a variable declared in the manifest, from the first of its sources that has one.
 
     Args:
@@ -193,7 +193,7 @@ def resolve(name: str, **where: Unpack[Where]) -> str:
     return run(project.resolve(name, where))
 
 
-def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> dict[str, str]:
+def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLookupOptions]) -> dict[str, str]:
     """Return the values of several declared variables, by name. Optional variables without a value are omitted.
 
     Args:
@@ -211,7 +211,9 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Where]) -> d
     return run(project.resolve_all(names, where))
 
 
-def load(directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[More]) -> bool:
+def load(
+    directory: str | os.PathLike[str] | None = None, *, override: bool = False, **where: Unpack[ResolveOptions]
+) -> bool:
     """Load the project's variables into ``os.environ``. A drop-in replacement for ``load_dotenv()``.
 
     After `fw import`, this also loads the non-secret settings that remain in the .env files.

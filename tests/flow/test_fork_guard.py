@@ -53,7 +53,7 @@ def test_a_fork_waits_for_guarded_sections_and_blocks_new_ones() -> None:
     thread.start()
     inside.wait(60)
     forker.start()
-    eventually(lambda: own._forkers, "the fork waits")
+    eventually(lambda: own._forking_threads, "the fork waits")
     assert not forked.is_set()
     refused.append(own.try_enter())
     leave.set()
@@ -121,7 +121,7 @@ def test_a_child_can_import_what_another_thread_was_importing(tmp_path: Path) ->
         thread = threading.Thread(target=work); thread.start()
         builtins.begun.wait(60)
         def release():
-            while not fork_guard._forkers: pass
+            while not fork_guard._forking_threads: pass
             builtins.go_on.set()
         threading.Thread(target=release).start()
         child = os.fork()
@@ -215,7 +215,7 @@ def test_a_stuck_guarded_section_delays_a_fork_for_a_limited_time(monkeypatch: p
 def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.flow.fork_guard._FORK_TIMEOUT", 0.01)
     own = ForkGuard()
-    own._forkers[-1] = True  # another thread's, which never takes it away
+    own._forking_threads[-1] = True  # another thread's, which never takes it away
     assert not own.try_enter()
     assert own.enter()
     own.leave()
@@ -237,7 +237,7 @@ def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
         if child == 0:
             os._exit(0)
         os.waitpid(child, 0)
-        print(len(fork_guard._forkers))
+        print(len(fork_guard._forking_threads))
         """,
         {"PATH": os.environ["PATH"]},
     )

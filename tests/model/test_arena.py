@@ -22,7 +22,7 @@ def make(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch):
     """Arenas of either kind of pages."""
     if request.param == "locked":
         monkeypatch.setattr(arena, "_map_secret_memory", lambda size: None)
-    elif not Arena(4096).hidden:
+    elif not Arena(4096).is_secret_memory:
         pytest.skip("needs memfd_secret(2): boot with secretmem.enable=1 where the kernel is older than 6.5")
     return Arena
 
@@ -71,7 +71,7 @@ def test_a_memory_scan_finds_a_value_only_if_pages_are_not_hidden(make) -> None:
     needle = random.randbytes(24)
     before = len(occurrences(os.getpid(), needle))  # the variable itself, wherever Python keeps it
     place = _put(where, needle)
-    assert len(occurrences(os.getpid(), needle)) == before + (0 if where.hidden else 1)
+    assert len(occurrences(os.getpid(), needle)) == before + (0 if where.is_secret_memory else 1)
     assert bytes(where._view[place]) == needle
 
 
@@ -81,7 +81,7 @@ def test_a_forked_child_cannot_read_or_wipe_the_parents_values(make) -> None:
     place = _put(where, b"needle")
     child = os.fork()
     if child == 0:
-        where.disown()
+        where.detach_after_fork()
         seen = bytes(where._view)
         where._view[:6] = b"child!"  # its own memory now, so its parent's stays as it is
         where.clear()
@@ -104,7 +104,8 @@ def test_it_is_zeroed_at_exit_and_when_it_is_collected(kind: str) -> None:
         from factorywager.model import arena
         if {kind!r} == "locked": arena._map_secret_memory = lambda size: None
         collected, kept = arena.Arena(4096), arena.Arena(4096)
-        views += [memoryview(each._secret if each.hidden else each._locked._slab.map) for each in (collected, kept)]
+        for each in (collected, kept):
+            views.append(memoryview(each._secret if each.is_secret_memory else each._locked._slab.map))
         for each in (collected, kept): each.put(memoryview(b"needle"))
         print([any(view) for view in views])
         del collected, each

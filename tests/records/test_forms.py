@@ -107,8 +107,8 @@ def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[J
 
 @pytest.mark.parametrize("room", ROOMS, ids=lambda room: room.name)
 def test_every_room_refuses_the_items_of_a_later_version(room: JournalKind[Any]) -> None:
-    form = room.codec.form
-    later = room.codec._replace(form=form._replace(number=form.number + 1), encode=lambda item: item)
+    form = room.codec.item_format
+    later = room.codec._replace(item_format=form._replace(number=form.number + 1), encode=lambda item: item)
     said = f"^{form.what}: written by a newer version of factorywager"
     with pytest.raises(UnavailableError, match=said):
         decode_journal(encode_journal(Journal("1", NOW, NOW, Stage.DONE, ({"new": 1},)), later), room.codec)

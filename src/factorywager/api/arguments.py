@@ -38,7 +38,7 @@ VALUE_NOT_STRING = "Expected 'value' to be a string"
 BAD_PERSIST = "The property 'options.persist' must be one of: `local`, `enterprise`"
 
 
-class SetCall(NamedTuple):
+class SetArguments(NamedTuple):
     """A checked call of ``set``."""
 
     ref: Ref
@@ -128,7 +128,7 @@ def read_set(
     persist: object,
     unrestricted: object,
     default_service: str | None = None,
-) -> SetCall:
+) -> SetArguments:
     """A call of ``set``; see `read_ref`.  A mapping may also hold ``value``, ``persist`` and the access flag.
 
     Raises:
@@ -161,7 +161,7 @@ def read_set(
         raise ArgumentValueError(BAD_PERSIST)
     ref = _validate_ref(service, name)
     specific = {"persist": persist, "unrestricted": unrestricted is not MISSING and bool(unrestricted)}
-    return SetCall(ref, read_value(value), specific)
+    return SetArguments(ref, read_value(value), specific)
 
 
 def read_value(value: object) -> Secret:

@@ -104,7 +104,7 @@ class SecretsBody:
         observers = read_observers(observers)
         if timeout is not None:
             timeout = read_seconds("timeout", timeout)
-        self._given: dict[str, Any] = {
+        self._init_args: dict[str, Any] = {
             "store": store,
             "service": service,
             "timeout": timeout,
@@ -144,12 +144,12 @@ class SecretsBody:
         from ..middleware.caching import make_cached_get, make_cached_get_many
 
         facade: Any = self
-        wrap = self._serve_through_middleware if self._operations.every_read else self._at_once
+        wrap = self._serve_through_middleware if self._operations.every_read else self._wrap_cached_value
         facade.get = make_cached_get(facade.get, cache, self._service, MISSING, wrap)
         facade.get_many = make_cached_get_many(facade.get_many, cache, self._service, wrap)
 
     # wraps a cached value as a method's result; ``None`` returns the value itself
-    _at_once: WrapCachedValue | None = None
+    _wrap_cached_value: WrapCachedValue | None = None
 
     def _serve_through_middleware(self, service: str, names: tuple[str, ...], value: T) -> Any:
         """Return a cached value as an operation that still runs through the middleware."""
@@ -178,7 +178,7 @@ class SecretsBody:
 
     def __repr__(self) -> str:
         chosen = self._operations.store.chosen  # a `repr` must not connect
-        store = chosen.name if chosen is not None else self._given["store"] or Settings.current().named_store
+        store = chosen.name if chosen is not None else self._init_args["store"] or Settings.current().named_store
         return f"<{type(self).__name__} store={store!r} service={self._service!r}>"
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -186,12 +186,12 @@ class SecretsBody:
 
         .. versionadded:: 1.4
         """
-        if not isinstance(self._given["store"], (str, NoneType)):
+        if not isinstance(self._init_args["store"], (str, NoneType)):
             raise TypeError(
                 f"cannot pickle a {type(self).__name__} that was created with a store object; pass the store's name "
                 f"instead, such as store='vault'"
             )
-        return partial(type(self), **self._given), ()
+        return partial(type(self), **self._init_args), ()
 
     def __copy__(self) -> Self:
         return self

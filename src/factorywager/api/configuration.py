@@ -1,4 +1,4 @@
-"""The shared implementations of the secrets manager (`ManagerBody`) and the hybrid configuration (`ConfigBody`)."""
+"""The shared implementations of `SecretsManager` and `HybridConfig`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .hybrid import BulkRead
 
 
-class BoundBody:
+class ServiceBoundBase:
     """Base class for objects that work on one service in one store.
 
     Args:
@@ -47,7 +47,7 @@ class BoundBody:
         return Ref(self._service, read_name(name))
 
 
-class ManagerBody(BoundBody):
+class SecretsManagerBase(ServiceBoundBase):
     """Store and retrieve the secrets of one service.
 
     Args:
@@ -90,7 +90,7 @@ class ManagerBody(BoundBody):
         return value
 
 
-class ConfigBody(BoundBody):
+class HybridConfigBase(ServiceBoundBase):
     """Look up values in the store, and fall back to environment variables.
 
     Args:
@@ -174,9 +174,9 @@ class ConfigBody(BoundBody):
         return self._resolve_each(wanted)
 
     def _resolve_each(self, names: Sequence[str]) -> Flow[dict[str, str]]:
-        from .hybrid import collect_all, read_together
+        from .hybrid import collect_all, read_bulk
 
-        bulk_read = yield from read_together(self._secrets.operations.texts, self._service, names)
+        bulk_read = yield from read_bulk(self._secrets.operations.texts, self._service, names)
         return (yield from collect_all({name: self._resolve(name, None, bulk_read) for name in names}))
 
     def _resolve(self, name: str, env: str | None, bulk_read: BulkRead | None = None) -> Flow[str]:
@@ -223,7 +223,7 @@ class ConfigBody(BoundBody):
             missing = error
         from . import legacy
 
-        found = yield from legacy.get(self._secrets.operations.texts, ref, follows=True)
+        found = yield from legacy.get(self._secrets.operations.texts, ref, follow_references=True)
         if found is None:
             raise missing
         return found

@@ -198,9 +198,9 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
 
     .. versionadded:: 1.4
     """
-    from .hybrid import collect_all, read_together
+    from .hybrid import collect_all, read_bulk
 
-    bulk_read = yield from read_together(operations, service, _list_candidate_names(service))
+    bulk_read = yield from read_bulk(operations, service, _list_candidate_names(service))
     in_use: dict[str, str] = {}
     if not isinstance(bulk_read, StoreError):
         with suppress(StoreError):  # the variables may have them

@@ -26,7 +26,7 @@ _STORE = "the store"
 BulkRead: TypeAlias = PartialValues[Secret] | StoreError
 
 
-def read_together(operations: Operations, service: str, names: Sequence[str]) -> Flow[BulkRead]:
+def read_bulk(operations: Operations, service: str, names: Sequence[str]) -> Flow[BulkRead]:
     """Read several entries as one, for `find_in_store_or_env`.
 
     So the parts of a login belong together, also while another process replaces them; and a store that does not answer
@@ -54,7 +54,7 @@ def find_in_store_or_env(
 
     Args:
         services: the services that a reference in the variable may name, besides the entry's own.
-        bulk_read: the result of `read_together`, if the entry is one of several.
+        bulk_read: the result of `read_bulk`, if the entry is one of several.
 
     Raises:
         AccessDeniedError: a reference in the variable names another service.

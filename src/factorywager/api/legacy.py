@@ -15,11 +15,11 @@ from ..operations import Operations
 from ..operations.follow import follow
 
 
-def get(operations: Operations, ref: Ref, *, follows: bool = False) -> Flow[str | None]:
+def get(operations: Operations, ref: Ref, *, follow_references: bool = False) -> Flow[str | None]:
     """The value of the default service's entry of that name; ``None`` if there is none.
 
     Args:
-        follows: whether a reference there stands for the value that it leads to.
+        follow_references: whether a reference there stands for the value that it leads to.
     """
     legacy_ref = Ref(standard_names.SERVICE, ref.name)
     value = yield from operations.get(legacy_ref)
@@ -31,7 +31,7 @@ def get(operations: Operations, ref: Ref, *, follows: bool = False) -> Flow[str 
         f"the secret, or pass service={legacy_ref.service!r}",
         FutureWarning,
     )
-    return operations.text(legacy_ref, (yield from follow(operations, value)) if follows else value)
+    return operations.text(legacy_ref, (yield from follow(operations, value)) if follow_references else value)
 
 
 def store(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ..project.project import Project
     from .body import SecretsBody
 
-    class More(TypedDict, total=False):
+    class ResolveOptions(TypedDict, total=False):
         """Keyword arguments that control how a project's values are resolved.
 
         Keys:
@@ -46,8 +46,8 @@ if TYPE_CHECKING:
         timeout: float | None
         mint: bool
 
-    class Where(More, total=False):
-        """The keyword arguments of `More`, plus the project's location.
+    class ProjectLookupOptions(ResolveOptions, total=False):
+        """The keyword arguments of `ResolveOptions`, plus the project's location.
 
         Keys:
             directory: where to start looking for the manifest. Defaults to the current directory, then the directories
@@ -61,28 +61,28 @@ class ProjectCall:
     """The context of one library call: finds the project, and opens and closes its resolver.
 
     Args:
-        where: see `Where`.
-        real: read secrets from their sources even under ``fw run --broker``.
+        options: see `ProjectLookupOptions`.
+        bypass_broker: read secrets from their sources even under ``fw run --broker``.
 
     Raises:
-        ArgumentTypeError: ``where`` has an unknown key.
+        ArgumentTypeError: ``options`` has an unknown key.
     """
 
-    def __init__(self, where: Where, *, real: bool = False) -> None:
-        unknown = set(where) - {"directory", "profile", "secrets", "timeout", "mint"}
+    def __init__(self, options: ProjectLookupOptions, *, bypass_broker: bool = False) -> None:
+        unknown = set(options) - {"directory", "profile", "secrets", "timeout", "mint"}
         if unknown:
             raise ArgumentTypeError(f"unexpected keyword argument {sorted(unknown)[0]!r}")
-        directory = where.get("directory")
+        directory = options.get("directory")
         self._directory = None if directory is None else os.fspath(directory)
         self._files = list_program_files() if directory is None else ()  # now: another thread may look for the project
-        profile = where.get("profile")
+        profile = options.get("profile")
         named = profile if isinstance(profile, str) else ",".join(profile or ())
         self._settings = Settings.current(profile=named)
         self._profiles = self._settings.profiles
-        self._secrets = where.get("secrets")
-        self._is_brokered = is_behind_broker() and self._secrets is None and not real
-        self._timeout = where.get("timeout", DEFAULT_TIMEOUT)
-        self._mint = where.get("mint", False)
+        self._secrets = options.get("secrets")
+        self._is_brokered = is_behind_broker() and self._secrets is None and not bypass_broker
+        self._timeout = options.get("timeout", DEFAULT_TIMEOUT)
+        self._mint = options.get("mint", False)
 
     def resolver(self) -> Flow[Resolver]:
         """
@@ -147,9 +147,9 @@ class ProjectCall:
         return (yield from find(declared, mint=self._mint)) | settings
 
 
-def resolve(name: str, where: Where) -> Flow[str]:
+def resolve(name: str, options: ProjectLookupOptions) -> Flow[str]:
     """The value of one declaration."""
-    found = yield from resolve_all([name], where)
+    found = yield from resolve_all([name], options)
     if name not in found:
         raise NotFoundError(f"the optional variable {name} has no value", hint=f"run `fw setup {name}` to enter one")
     return found[name]
@@ -162,14 +162,14 @@ class ProjectValues(NamedTuple):
     secret: frozenset[str]
 
 
-def resolve_all(names: Sequence[str] | None, where: Where) -> Flow[dict[str, str]]:
+def resolve_all(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[dict[str, str]]:
     """The values of several declarations, or of all that a command would be given."""
-    return (yield from find(names, where)).values
+    return (yield from find(names, options)).values
 
 
-def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
+def find(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[ProjectValues]:
     """The values that `resolve_all` returns, and which of them are secrets."""
-    call = ProjectCall(where)
+    call = ProjectCall(options)
     if isinstance(names, str):
         raise ArgumentTypeError("Expected 'names' to be a list or other iterable of strings")
     resolver = yield from call.resolver()
@@ -191,14 +191,14 @@ def find(names: Sequence[str] | None, where: Where) -> Flow[ProjectValues]:
         call.close(resolver)
 
 
-def read_declared_secrets(where: Where) -> Flow[dict[str, str]]:
+def read_declared_secrets(options: ProjectLookupOptions) -> Flow[dict[str, str]]:
     """The values of all declared secrets, as far as there are any; others only from the environment."""
-    call = ProjectCall(where, real=True)  # they are to be redacted
+    call = ProjectCall(options, bypass_broker=True)  # they are to be redacted
     resolver = yield from call.resolver()
     try:
         declared = resolver.manifest.declarations
         names = [name for name in list_deliverable(resolver.manifest, "get") if declared[name].secret]
-        outcomes = yield from resolver.resolve_all(names, mint=where.get("mint", False), unlock=False)
+        outcomes = yield from resolver.resolve_all(names, mint=options.get("mint", False), unlock=False)
         try:
             found = {name: each.value.reveal() for name, each in outcomes.items() if each.value is not None}
             return found | {name: os.environ[name] for name in names if name not in found and name in os.environ}
@@ -234,13 +234,13 @@ def select_allowed_names(resolver: Resolver, names: Sequence[str] | None) -> lis
     return list(dict.fromkeys(names))
 
 
-def load(override: bool, environment: MutableMapping[str, str], where: Where) -> Flow[bool]:
+def load(override: bool, environment: MutableMapping[str, str], options: ProjectLookupOptions) -> Flow[bool]:
     """Set the variables of a project; returns whether there are any.
 
     Args:
         override: whether variables that are there are replaced.
     """
-    call = ProjectCall(where)
+    call = ProjectCall(options)
     try:
         resolver = yield from call.resolver()
     except NotFoundError:
@@ -260,7 +260,7 @@ def load(override: bool, environment: MutableMapping[str, str], where: Where) ->
         )
         outcomes = yield from resolver.resolve_for_program(
             [name for name in names if name not in already_set],
-            mint=where.get("mint", False),
+            mint=options.get("mint", False),
             callers_first=not override,
         )
         try:

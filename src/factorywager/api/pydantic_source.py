@@ -47,9 +47,9 @@ class ProjectSource(PydanticBaseSettingsSource):
     .. versionadded:: 1.4
     """
 
-    def __init__(self, settings_cls: type[BaseSettings], **where: Unpack[project.Where]) -> None:
+    def __init__(self, settings_cls: type[BaseSettings], **where: Unpack[project.ProjectLookupOptions]) -> None:
         super().__init__(settings_cls)
-        self._where = where
+        self._options = where
 
     def get_field_value(self, field: FieldInfo, field_name: str) -> tuple[Any, str, bool]:
         """Nothing: all fields are found at once."""
@@ -59,7 +59,7 @@ class ProjectSource(PydanticBaseSettingsSource):
         return blocking.run(self._values())
 
     def _values(self) -> Flow[dict[str, Any]]:
-        call = project.ProjectCall(self._where)
+        call = project.ProjectCall(self._options)
         resolver = yield from call.resolver()
         try:
             environment = _ProjectEnvSource(self.settings_cls)

@@ -1,4 +1,4 @@
-"""`RotationBody`: the library's equivalent of `fw rotate`, for the secrets of one service."""
+"""`RotationBase`: the library's equivalent of `fw rotate`, for the secrets of one service."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Secret
-from .configuration import BoundBody
+from .configuration import ServiceBoundBase
 from .results import RotationInfo
 
 if TYPE_CHECKING:
     from ..addons.rotation.library import ServiceRotations
 
 
-class RotationBody(BoundBody):
+class RotationBase(ServiceBoundBase):
     """Rotate secrets: update the target system and the store, then revoke the old value.
 
     Args:

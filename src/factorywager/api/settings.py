@@ -42,7 +42,7 @@ class Settings:
     """
 
     @classmethod
-    def load(cls, **where: Unpack[project.Where]) -> Self:
+    def load(cls, **where: Unpack[project.ProjectLookupOptions]) -> Self:
         """Create an instance from the project's values.
 
         Args:
@@ -58,7 +58,7 @@ class Settings:
         return blocking.run(_load_model(cls, where))
 
     @classmethod
-    async def aload(cls, **where: Unpack[project.Where]) -> Self:
+    async def aload(cls, **where: Unpack[project.ProjectLookupOptions]) -> Self:
         """Like `load`, but without blocking the event loop."""
         from ..flow import asynchronous
 
@@ -81,7 +81,7 @@ class SettingsField(NamedTuple):
     required: bool
 
 
-def _load_model(model: type[T], where: project.Where) -> Flow[T]:
+def _load_model(model: type[T], where: project.ProjectLookupOptions) -> Flow[T]:
     list_fields(model, ())  # first: whether it has any does not depend on the project
     call = project.ProjectCall(where)
     resolver: Resolver = yield from call.resolver()

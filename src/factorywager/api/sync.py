@@ -1,4 +1,4 @@
-"""`SyncBody`: the library's equivalent of `fw sync`, which keeps one service in sync with another store."""
+"""`SyncBase`: the library's equivalent of `fw sync`, which keeps one service in sync with another store."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ..flow import Flow
 from ..flow.verb import verb
 from .arguments import read_name
 from .body import SecretsBody
-from .configuration import BoundBody
+from .configuration import ServiceBoundBase
 from .results import SyncPlan
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .forms import Allowed
 
 
-class SyncBody(BoundBody):
+class SyncBase(ServiceBoundBase):
     """Keep the secrets of one service in sync with another store, the remote.
 
     Args:

@@ -43,12 +43,12 @@ class ForkGuard:
             handler) or because the section did not end in time.
     """
 
-    __slots__ = ("_forkers", "_inside", "broken")
+    __slots__ = ("_forking_threads", "_inside", "broken")
 
     def __init__(self) -> None:
         self.broken = False
         self._inside: dict[int, int] = {}  # nesting depth by thread
-        self._forkers: dict[int, bool] = {}  # by thread that is about to fork: whether all sections have ended
+        self._forking_threads: dict[int, bool] = {}  # by thread that is about to fork: whether all sections have ended
 
     # --- critical sections --------------------------------------------------------------------
 
@@ -67,7 +67,7 @@ class ForkGuard:
             return True
         # Register first, then check. A forking thread does the same, so one of the two sees the other.
         inside[thread_id] = 1
-        if not self._forkers or thread_id in self._forkers:
+        if not self._forking_threads or thread_id in self._forking_threads:
             return True
         inside.pop(thread_id, None)
         return self._enter_later(thread_id, deadline)
@@ -84,9 +84,9 @@ class ForkGuard:
             time.sleep(_POLL_INTERVAL)
             # No fork takes this long, so the forking thread was interrupted before it could unregister.
             if time.monotonic() - began > 2 * _FORK_TIMEOUT:
-                self._forkers.clear()
+                self._forking_threads.clear()
             self._inside[thread_id] = 1
-            if not self._forkers:
+            if not self._forking_threads:
                 return True
             self._inside.pop(thread_id, None)
 
@@ -116,13 +116,13 @@ class ForkGuard:
         thread_id = get_ident()
         began = time.monotonic()
         while True:
-            self._forkers[thread_id] = False  # each time: a signal handler that forks meanwhile takes it away
+            self._forking_threads[thread_id] = False  # each time: a signal handler that forks meanwhile takes it away
             if thread_id in self._inside:
                 return
             waited = time.monotonic() - began
             is_idle = not self._inside
             if is_idle and (waited > _IMPORT_TIMEOUT or not _is_importing()):
-                self._forkers[thread_id] = True
+                self._forking_threads[thread_id] = True
                 return
             if waited > _FORK_TIMEOUT:
                 return
@@ -130,18 +130,18 @@ class ForkGuard:
 
     def after_fork_in_parent(self) -> None:
         """Let the other threads go on.  Calling it twice does no harm."""
-        self._forkers.pop(get_ident(), None)
+        self._forking_threads.pop(get_ident(), None)
 
     def after_fork(self) -> None:
         """Forget the sections of the parent's other threads, which do not exist in the child."""
         thread_id = get_ident()
         depth = self._inside.get(thread_id, 0)
         # A thread may have registered a section without entering it, so trust what `before_fork` saw.
-        self.broken = self.broken or bool(self._inside and not self._forkers.get(thread_id))
+        self.broken = self.broken or bool(self._inside and not self._forking_threads.get(thread_id))
         self._inside.clear()
         if depth:
             self._inside[thread_id] = depth
-        self._forkers.clear()
+        self._forking_threads.clear()
 
 
 def _is_importing() -> bool:

@@ -78,7 +78,7 @@ class BaseOperations:
         self.protects: bool | None = None
         self.written: dict[Ref, tuple[int, int]] = {}
         self._links = middleware
-        self._for_text = False
+        self._as_text = False
         self._is_first_use = True
 
     def __setattr__(self, name: str, value: object) -> None:
@@ -110,7 +110,7 @@ class BaseOperations:
     @cached_property
     def texts(self) -> Self:
         """A copy for callers that read values as text, so that observers see an error for a binary value."""
-        return self._copy_with(_for_text=True)
+        return self._copy_with(_as_text=True)
 
     def until(self, deadline: Deadline) -> Self:
         """Return a copy whose timeout is the time left until this deadline.
@@ -385,7 +385,7 @@ class BaseOperations:
         operation = Operation(verb, service, names, self.caller)
         unlocker = None if self.uses_stored_form else self.unlocker
         context = OperationContext(
-            self.store, self.timeout, self.interactive, action is _return_cached, self._for_text, unlocker
+            self.store, self.timeout, self.interactive, action is _return_cached, self._as_text, unlocker
         )
         try:
             result = yield from self._links.flow(operation, context, action, args)

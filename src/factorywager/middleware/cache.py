@@ -42,7 +42,7 @@ class CacheSnapshot(NamedTuple):
     """The state of the store, and of the cache, before a read; reads are numbered as they begin."""
 
     stamp: Stamp | None
-    clears: int
+    clear_count: int
     number: int
 
 
@@ -65,14 +65,14 @@ class _ReadCounter:
 class _Entry:
     """A cached value's location in the arena, its expiry time, and whether it is being wiped."""
 
-    __slots__ = ("count", "gone", "place", "text", "until")
+    __slots__ = ("count", "is_wiped", "place", "text", "until")
 
     def __init__(self, region: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
         self.place = region
         self.text = text
         self.until = until
         self.count = counter.add
-        self.gone = False
+        self.is_wiped = False
 
 
 class Cache:
@@ -84,7 +84,7 @@ class Cache:
 
     def __init__(self, seconds: float) -> None:
         self._seconds = min(seconds, MAX_TIMEOUT)
-        self._clears = 0
+        self._clear_count = 0
         self._reset()
         forks.reset_in_child(self)
         close_when_isolation_changes(self)
@@ -121,7 +121,7 @@ class Cache:
         except UnicodeDecodeError:  # not text; or another value's bytes, see below
             return None
         # Another thread may have wiped this place, and put another value in it, while we read it.
-        if entry.gone:
+        if entry.is_wiped:
             return None
         entry.count()
         return text
@@ -149,7 +149,7 @@ class Cache:
         except UnicodeDecodeError:
             return None
         for entry in seen:
-            if entry.gone:  # as in `lookup`: what has been wiped meanwhile may have been read as something else
+            if entry.is_wiped:  # as in `lookup`: what has been wiped meanwhile may have been read as something else
                 return None
         for entry in seen:
             entry.count()
@@ -188,13 +188,13 @@ class Cache:
             finally:
                 self._starting.release()
         stamps = self._stamps
-        clears, number = self._clears, next(self._numbers)
-        return CacheSnapshot(None if stamps is None else self._invalidate_if_changed(stamps.stamp), clears, number)
+        clear_count, number = self._clear_count, next(self._numbers)
+        return CacheSnapshot(None if stamps is None else self._invalidate_if_changed(stamps.stamp), clear_count, number)
 
     def clear(self) -> None:
         """Wipe every value; what is being read right now is not kept either."""
         with self._lock:
-            self._clears += 1
+            self._clear_count += 1
             self._empty()
 
     def close(self) -> None:
@@ -232,7 +232,7 @@ class Cache:
                 return
             if entry is not None:
                 self._drop(ref)
-            stale = snapshot.clears != self._clears or snapshot.stamp != self._stamp
+            stale = snapshot.clear_count != self._clear_count or snapshot.stamp != self._stamp
             if known or stale or snapshot.number < self._not_before.get(ref, 0):
                 self._not_before[ref] = next(self._numbers)
                 return
@@ -257,13 +257,13 @@ class Cache:
         entries, self._entries = self._entries, {}
         self._not_before.clear()
         for entry in entries.values():
-            entry.gone = True  # before anything is zeroed: see `lookup`
+            entry.is_wiped = True  # before anything is zeroed: see `lookup`
         if self._arena is not None:
             self._arena.clear()
 
     def _drop(self, key: Any) -> None:
         entry = self._entries.pop(key)
-        entry.gone = True
+        entry.is_wiped = True
         if self._arena is not None:
             self._arena.wipe(entry.place)
 
@@ -295,7 +295,7 @@ class Cache:
     def after_fork(self) -> None:
         """Begin anew: a forked child has no values, and no thread that follows the store."""
         if self._arena is not None:
-            self._arena.disown()
+            self._arena.detach_after_fork()
         self._reset()
 
 

@@ -118,7 +118,7 @@ class ObserverMiddleware:
             result = yield from call_next()
             outcome = get_outcome(operation, context, result)
             names = get_affected_names(operation, result)
-            if context.for_text:
+            if context.as_text:
                 outcome, names = _adjust_for_text(operation, result, outcome, names)
             return result
         except FactoryWagerError as error:

@@ -52,7 +52,7 @@ class Unlocker:
     Attributes:
         ask: prompts for a key, naming these entries; ``None`` if nobody may be asked.
         announced: the entries that the command will read. The prompt names those that are protected.
-        finders: functions that return more of them; see `announce`.
+        ref_finders: functions that return more of them; see `announce`.
         keys: the unlocked keys, by ID.
         failure: why the prompt failed; there is no second one.
         may_retry: whether a later read may prompt again after all, as in the library.
@@ -65,13 +65,13 @@ class Unlocker:
         self.announced: list[Ref] = []
         self.keys: dict[str, PrivateKey] = {}
         self.failure: FactoryWagerError | None = None
-        self.asking = allocate_lock()
-        self.finders: list[Callable[[], Iterable[Ref]]] = []
+        self.prompt_lock = allocate_lock()
+        self.ref_finders: list[Callable[[], Iterable[Ref]]] = []
 
     def announce(self, find: Callable[[], Iterable[Ref]]) -> None:
         """Announce more entries. ``find`` is called only if there is a prompt."""
         if self.ask is not None and not self.keys and not self.may_retry:
-            self.finders.append(find)
+            self.ref_finders.append(find)
 
 
 class OperationContext:
@@ -81,12 +81,12 @@ class OperationContext:
         choice: of the store that serves.
         terms: the deadline, and whether prompts may be shown.
         cached: whether the cache answers, so that the store is not asked.
-        for_text: whether the caller gets values as text, and an error for one that is none.
+        as_text: whether the caller gets values as text, and an error for one that is none.
         unlocker: decrypts protected values; ``None`` if the caller gets their stored form.
-        view: returns what the verb gets in place of the store; by default, the store.
+        wrap_store: returns what the verb gets in place of the store; by default, the store.
     """
 
-    __slots__ = ("cached", "choice", "for_text", "terms", "unlocker", "view")
+    __slots__ = ("as_text", "cached", "choice", "terms", "unlocker", "wrap_store")
 
     def __init__(
         self,
@@ -94,15 +94,15 @@ class OperationContext:
         timeout: float | None,
         interactive: bool,
         cached: bool,
-        for_text: bool,
+        as_text: bool,
         unlocker: Unlocker | None,
     ) -> None:
         self.choice = choice
         self.terms = Terms(Deadline(timeout), interactive)
         self.cached = cached
-        self.for_text = for_text
+        self.as_text = as_text
         self.unlocker = unlocker
-        self.view: Callable[[Store], Store] = _identity
+        self.wrap_store: Callable[[Store], Store] = _identity
 
     @property
     def store(self) -> str:
@@ -185,13 +185,13 @@ def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[A
     return (
         _choose_and_call_store(context, action, args)
         if store is None
-        else action(context.view(store), context.terms, *args)
+        else action(context.wrap_store(store), context.terms, *args)
     )
 
 
 def _choose_and_call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     store = yield from context.choose()
-    return (yield from action(context.view(store), context.terms, *args))
+    return (yield from action(context.wrap_store(store), context.terms, *args))
 
 
 class ReservedServiceMiddleware:

@@ -41,7 +41,7 @@ class Arena:
             self._use_locked_pages()
 
     @property
-    def hidden(self) -> bool:
+    def is_secret_memory(self) -> bool:
         """Whether the pages are memfd_secret(2)'s."""
         return self._secret is not None
 
@@ -82,7 +82,7 @@ class Arena:
         self._view[: self._used] = bytes(self._used)
         self._used = 0
 
-    def disown(self) -> None:
+    def detach_after_fork(self) -> None:
         """In a forked child: unmap the pages shared with the parent, without changing the parent's values."""
         self._finalizer.detach()
         if self._secret is not None:

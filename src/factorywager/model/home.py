@@ -122,9 +122,9 @@ def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: 
     if os.name == "nt":
         local_app_data = environment.get("LOCALAPPDATA", "")
         if os.path.isabs(local_app_data):
-            from .windows_home import settle_folder
+            from .windows_home import ensure_unredirected_folder
 
-            return settle_folder(local_app_data)
+            return ensure_unredirected_folder(local_app_data)
         base = home
     elif sys.platform == "darwin":
         base = home and f"{home}/Library/{macos_subdir}"

@@ -296,11 +296,11 @@ class LockedBuffer:
         self.wipe()
         return larger
 
-    def wipe(self, lent: int = 0) -> None:
+    def wipe(self, released_views: int = 0) -> None:
         """Zero the memory and release it.  Safe to call twice.
 
         Args:
-            lent: how many views made from `view` the caller still holds, all of them released.
+            released_views: how many views made from `view` the caller still holds, all of them released.
         """
         view, self._view = self._view, None
         if view is None:
@@ -309,7 +309,7 @@ class LockedBuffer:
         view.release()
         try:
             if os.getpid() == self._pid:
-                free_slot(self._slab, self._offset, view, lent)
+                free_slot(self._slab, self._offset, view, released_views)
         except (AttributeError, TypeError):  # the interpreter ends, and has cleared the modules
             return
 

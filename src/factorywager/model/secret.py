@@ -97,7 +97,7 @@ class Secret:
                 released_views = 1
             except BufferError:  # something still uses it (ctypes, numpy, re): zeroed all the same, and not used again
                 released_views = 0
-            self._buffer.wipe(lent=released_views)
+            self._buffer.wipe(released_views=released_views)
 
     @property
     def bytes(self) -> memoryview:

@@ -20,16 +20,16 @@ _NAME: Final = "factorywager"
 _PACKAGE: Final = "PythonSoftwareFoundation.Python."
 _CMD_TIMEOUT: Final = 30.0  # seconds for cmd.exe
 
-_settled: Final[dict[str, str]] = {}
+_resolved_folders: Final[dict[str, str]] = {}
 _open_files: Final[list[IO[bytes]]] = []
 
 
-def settle_folder(local_app_data: str) -> str:
+def ensure_unredirected_folder(local_app_data: str) -> str:
     """Return this program's folder in ``local_app_data``; the first call creates it there, or moves it
     there, if needed.
     """
-    if local_app_data in _settled:
-        return _settled[local_app_data]
+    if local_app_data in _resolved_folders:
+        return _resolved_folders[local_app_data]
     folder, copies = os.path.join(local_app_data, _NAME), _list_private_copies(local_app_data)
     if not copies and "\\windowsapps\\" in sys.base_prefix.lower() and not os.path.exists(folder):
         _run_outside_package(f"mkdir {_NAME}", local_app_data)
@@ -40,7 +40,7 @@ def settle_folder(local_app_data: str) -> str:
     if used:
         with suppress(OSError):  # if it is still there, no other process may move it while we use it
             _open_files.append(open(os.path.join(used, "in-use"), "ab"))  # noqa: SIM115
-    used = _settled[local_app_data] = used if used and os.path.isdir(used) else folder
+    used = _resolved_folders[local_app_data] = used if used and os.path.isdir(used) else folder
     for copy in filter(os.path.isdir, copies):
         warn(_describe_copy(copy, used, folder), BestPracticeWarning)
     return used

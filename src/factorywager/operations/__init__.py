@@ -40,7 +40,7 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
     if not may_ask or is_behind_broker():
         return Unlocker()
     unlocker = Unlocker(_ask_for_key)
-    unlocker.keys, unlocker.asking, unlocker.may_retry = _LIBRARY.keys, _LIBRARY.asking, True
+    unlocker.keys, unlocker.prompt_lock, unlocker.may_retry = _LIBRARY.keys, _LIBRARY.prompt_lock, True
     return unlocker
 
 
@@ -124,7 +124,7 @@ class Operations(BaseOperations):
         )
         self.cache = cache
         self.offline = offline
-        self._given: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
+        self._init_args: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
 
     def on(self, store: Store | StoreChoice) -> Self:
         """Return operations on another store with the same settings, middleware and observers, but no cache."""
@@ -136,7 +136,7 @@ class Operations(BaseOperations):
             caller=self.caller,
             offline=self.offline,
             unlocker=self.unlocker,
-            **self._given,
+            **self._init_args,
         )
 
     def online(self) -> Self:

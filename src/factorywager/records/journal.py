@@ -61,13 +61,13 @@ class Codec(NamedTuple, Generic[Item]):
     """Converts the items of one `JournalKind` to and from JSON.
 
     Attributes:
-        form: the items' format; its number rises whenever an earlier version could not read them any more.
+        item_format: the items' format; its number rises whenever an earlier version could not read them any more.
         encode: an item as JSON values.
         decode: the item again, of values in the latest form.
         upgrades: convert an item's JSON values to the next form, the first from form 1 to 2.
     """
 
-    form: StoredFormat
+    item_format: StoredFormat
     encode: Callable[[Item], Mapping[str, Any]]
     decode: Callable[[dict[str, Any]], Item]
     upgrades: Sequence[Callable[[dict[str, Any]], dict[str, Any]]] = ()
@@ -81,7 +81,7 @@ class Codec(NamedTuple, Generic[Item]):
         Raises:
             UnavailableError: a later version wrote them.
         """
-        for upgrade in self.upgrades[self.form.check_version(version) - 1 :]:
+        for upgrade in self.upgrades[self.item_format.check_version(version) - 1 :]:
             document = upgrade(document)
         return self.decode(document)
 
@@ -102,7 +102,7 @@ def encode_journal(journal: Journal[Item], codec: Codec[Item]) -> bytes:
     from json import dumps
 
     document = journal._asdict() | {
-        "version": [FORMAT.number, codec.form.number],
+        "version": [FORMAT.number, codec.item_format.number],
         "items": [codec.encode(item) for item in journal.items],
     }
     return dumps(document).encode()
@@ -132,7 +132,7 @@ def encode_item(item: Item, codec: Codec[Item]) -> bytes:
     """Encode an updated item with its own format version, because its journal may use an older one."""
     from json import dumps
 
-    document, number = codec.encode(item), codec.form.number
+    document, number = codec.encode(item), codec.item_format.number
     return dumps(document if number == 1 else [number, document]).encode()
 
 
@@ -158,11 +158,11 @@ class HomeRelocation(NamedTuple):
     journal.
 
     Attributes:
-        before, now: the home directory when the path was recorded, and the current one.
+        old_home, new_home: the home directory when the path was recorded, and the current one.
     """
 
-    before: str
-    now: str
+    old_home: str
+    new_home: str
 
     def __call__(self, path: str) -> str:
         """Return the current path of a recorded file.
@@ -170,10 +170,10 @@ class HomeRelocation(NamedTuple):
         The old home may still exist and belong to another user, so the new path is preferred. But ``HOME`` may also be
         changed only temporarily, so a file that exists only in the old home is used there.
         """
-        old_prefix = f"{self.before}{os.sep}"
-        if self.before == self.now or not path.startswith(old_prefix):
+        old_prefix = f"{self.old_home}{os.sep}"
+        if self.old_home == self.new_home or not path.startswith(old_prefix):
             return path
-        moved = f"{self.now}{os.sep}{path.removeprefix(old_prefix)}"
+        moved = f"{self.new_home}{os.sep}{path.removeprefix(old_prefix)}"
         return path if os.path.lexists(path) and not os.path.lexists(moved) else moved
 
     @classmethod
@@ -196,7 +196,7 @@ def _resolve_home() -> str:
     return "" if home is None else os.path.realpath(home)
 
 
-def get_owner(protected: Mapping[str, Ref], name: str) -> Ref:
+def get_owning_ref(protected: Mapping[str, Ref], name: str) -> Ref:
     """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
     belong to the first.
     """

@@ -40,7 +40,7 @@ from .journal import (
     Journal,
     decode_item,
     decode_journal,
-    get_owner,
+    get_owning_ref,
     item_name,
     saved_value_name,
 )
@@ -101,7 +101,7 @@ class JournalKind(NamedTuple, Generic[Item]):
         name: a plural noun, for the directory and for messages: ``migrations``.
         one: its singular, for messages: ``migration``.
         codec: how its items are serialized.
-        earlier: its legacy layout, or ``None`` if it never had one.
+        legacy: its legacy layout, or ``None`` if it never had one.
         moved: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
         states: returns the state of each secret in an unfinished run, for `fw list`; ``None`` if it shows none.
     """
@@ -109,7 +109,7 @@ class JournalKind(NamedTuple, Generic[Item]):
     name: str
     one: str
     codec: Codec[Item]
-    earlier: LegacyJournalKind | None = None
+    legacy: LegacyJournalKind | None = None
     moved: Callable[[Item, HomeRelocation], Item] | None = None
     states: Callable[[Journal[Item]], Mapping[Ref, str]] | None = None
 
@@ -309,16 +309,16 @@ class JournalReader(Generic[Item]):
             return value
         assert self.operations is not None
         self.operations.announce(protected.values())
-        return (yield from self.operations.decrypt(get_owner(protected, name), value))
+        return (yield from self.operations.decrypt(get_owning_ref(protected, name), value))
 
     def _open_legacy(self) -> Flow[LegacyRecords | None]:
         """The reader and converter of runs from before this module; ``None`` if there are none."""
-        if self.kind.earlier is None:
+        if self.kind.legacy is None:
             return None
-        infos = yield from self.vault.list(self.kind.earlier.service, self.terms())
+        infos = yield from self.vault.list(self.kind.legacy.service, self.terms())
         if not any(info.name.startswith(JOURNAL_PREFIX) for info in infos):
             return None
-        return self.kind.earlier.open(self.vault)
+        return self.kind.legacy.open(self.vault)
 
     def _apply_updates(self, journal: Journal[Item], raw: Mapping[str, bytes]) -> Journal[Item]:
         """The journal with its items as `JournalWriter.update_item` last wrote them."""

@@ -24,7 +24,7 @@ from .journal import (
     encode_current_home,
     encode_item,
     encode_journal,
-    get_owner,
+    get_owning_ref,
     item_name,
     journal_name,
     saved_value_name,
@@ -118,7 +118,7 @@ class JournalWriter(Generic[Item]):
     def save_value(self, journal: Journal[Item], name: str, value: Secret, *, is_secret: bool = True) -> Flow[None]:
         """Keep one more value with a run; a secret one is encrypted if the run is about protected entries."""
         if is_secret and (protected := (yield from self.records.read_protected(journal))):
-            value = yield from self._encrypt(get_owner(protected, name), value)
+            value = yield from self._encrypt(get_owning_ref(protected, name), value)
         with value.lease() as view:
             yield from self._put(journal, saved_value_name(journal, name), bytes(view))
 

@@ -11,7 +11,7 @@ from typing import Final
 from ..errors import PlatformError
 from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
-from .files.reading import is_planted
+from .files.reading import may_be_planted
 from .git import git
 from .processes import RunProcess
 from .repositories import resolve_git_file
@@ -64,7 +64,7 @@ def find_branch(
         accepts: whether a file counts, by its path and contents.
         start: the directory in which the user works; see `read_owned`.
     """
-    if any("\n" in path for path in paths) or is_planted(os.path.join(top, ".git"), start):
+    if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), start):
         return None
     commits = _run_git(top, "log", "--walk-reflogs", "--glob=refs/heads", "--grep-reflog=^commit", "--format=%gD")
     committed_refs = dict.fromkeys(line.partition("@{")[0] for line in os.fsdecode(commits or b"").split("\n")[:-1])

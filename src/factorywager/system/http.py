@@ -165,7 +165,7 @@ class HttpRequest(Request[HttpResponse]):
     .. versionadded:: 1.4
     """
 
-    __slots__ = ("_body", "_client", "_deadline", "_headers", "_largest", "_method", "_origin", "_target")
+    __slots__ = ("_body", "_client", "_deadline", "_headers", "_max_size", "_method", "_origin", "_target")
 
     def __init__(
         self,
@@ -179,7 +179,7 @@ class HttpRequest(Request[HttpResponse]):
         max_size: int = MAX_BODY_SIZE,
     ) -> None:
         self._client, self._method, self._deadline = client, method, deadline
-        self._headers, self._body, self._largest = headers or {}, body, max_size
+        self._headers, self._body, self._max_size = headers or {}, body, max_size
         self._origin, self._target = _split(url)
 
     def __repr__(self) -> str:
@@ -198,8 +198,8 @@ class HttpRequest(Request[HttpResponse]):
         try:
             connection.send(self._method, self._target, self._headers, self._body)
             sent = True
-            head, body = connection.receive(self._largest)
-            if head.ends:
+            head, body = connection.receive(self._max_size)
+            if head.closes_connection:
                 connection.close()
             else:
                 self._client.keep(connection)
@@ -240,7 +240,7 @@ class HttpRequest(Request[HttpResponse]):
         if isinstance(error, ssl.SSLError):
             return PlatformError(describe_tls_error(error, host))
         if isinstance(error, TooLargeError):
-            return PlatformError(f"the response from {host} is larger than {self._largest} bytes")
+            return PlatformError(f"the response from {host} is larger than {self._max_size} bytes")
         if isinstance(error, NotHttpError):
             return PlatformError(f"{host} sent an invalid HTTP response")
         if isinstance(error, OSError):

@@ -131,10 +131,10 @@ class ResponseHead:
 
     Attributes:
         status: the final one: interim replies (RFC 9110 §15.2) are passed over.
-        ends: whether the server ends the connection after this reply.
+        closes_connection: whether the server ends the connection after this reply.
     """
 
-    __slots__ = ("ends", "headers", "status")
+    __slots__ = ("closes_connection", "headers", "status")
 
     def __init__(self, incoming: ReceiveBuffer) -> None:
         while True:
@@ -148,7 +148,7 @@ class ResponseHead:
             if self.status >= 200:
                 break
         self.headers = Headers(fields)
-        self.ends = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
+        self.closes_connection = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
 
     def body(self, incoming: ReceiveBuffer, max_size: int) -> bytearray:
         """The bytes that follow (RFC 9112 §6.3).  Nobody asks with HEAD here."""
@@ -156,10 +156,10 @@ class ResponseHead:
             return bytearray()
         coding, length = self.headers.get("transfer-encoding"), self.headers.get("content-length")
         if coding:
-            self.ends |= bool(length)  # an intermediary may have believed the length (RFC 9112 §6.1)
+            self.closes_connection |= bool(length)  # an intermediary may have believed the length (RFC 9112 §6.1)
             return _chunks(incoming, max_size)
         if not length:
-            self.ends = True
+            self.closes_connection = True
             return incoming.rest(max_size)
         if int(length) > max_size:
             raise TooLargeError

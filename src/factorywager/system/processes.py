@@ -94,28 +94,28 @@ class RunProcess(Request[ProcessResult]):
         DeadlineError: it has not ended in time.
     """
 
-    __slots__ = ("_abandoned", "_child", "_command", "_deadline", "_given", "_longest")
+    __slots__ = ("_abandoned", "_child", "_command", "_deadline", "_max_output", "_stdin_data")
 
     def __init__(
         self, command: Command, deadline: Deadline, *, stdin_data: bytes | None = None, max_output: int = _MAX_OUTPUT
     ) -> None:
         self._command = command
         self._deadline = deadline
-        self._given = stdin_data
-        self._longest = max_output
+        self._stdin_data = stdin_data
+        self._max_output = max_output
         self._child: ChildProcess | None = None
         self._abandoned = False
 
     def perform(self) -> ProcessResult:
         output, chunk = bytearray(), memoryview(bytearray(1 << 16))
-        with ChildProcess(self._command, input_source=self._given, capture_stderr=True) as child:
+        with ChildProcess(self._command, input_source=self._stdin_data, capture_stderr=True) as child:
             self._child = child
             if self._abandoned:  # the task was cancelled while the program was being started
                 child.kill()
             while size := child.read(chunk, self._deadline):
                 output += chunk[:size]
-                if len(output) > self._longest:
-                    raise PlatformError(f"{child.name} printed more than {self._longest:,} bytes")
+                if len(output) > self._max_output:
+                    raise PlatformError(f"{child.name} printed more than {self._max_output:,} bytes")
             status = child.wait(self._deadline)
             return ProcessResult(status, bytes(output), child.error_line, child.errors)
 

@@ -53,7 +53,7 @@ def test_the_roots_of_certificate_transparency(size: int) -> None:
     tree = MerkleTree()
     tree.add(map(bytes.fromhex, LEAVES[:size]))
     assert tree.root.hex() == ROOTS[size]
-    grown = MerkleTree(tree.size, tree.peaks)
+    grown = MerkleTree(tree.size, tree.subtree_roots)
     grown.add(map(bytes.fromhex, LEAVES[size:]))
     assert grown.root.hex() == ROOTS[8]
 
@@ -100,7 +100,7 @@ def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
     before = state()
     for path in directory.glob("*.jsonl"):
         path.unlink()
-    anew = before._replace(step=first_step(seed), before=NO_CODE, size=0)
+    anew = before._replace(step=first_step(seed), last_mac=NO_CODE, size=0)
     (directory / "state").write_bytes(encode(anew))
     write(60)
     with pytest.raises(CorruptError, match="do not match the checkpoint"):

@@ -34,7 +34,8 @@ def made(number: int, *, clear: bool = False) -> list[bytes]:
 
 def checked(content: bytes, limit: int = 1000) -> list[tuple[int, int, int, int]]:
     return [
-        tuple(damage) for damage in check_segment(content, RecordPosition(first_step(SEED), NO_CODE), limit).damages
+        tuple(damage)
+        for damage in check_segment(content, RecordPosition(first_step(SEED), NO_CODE), limit).damaged_ranges
     ]
 
 
@@ -158,8 +159,8 @@ def test_records_after_the_damage_are_still_good() -> None:
     changed = made(60)
     changed[20] = changed[20].replace(b'"ok"', b'"no"')
     found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), NO_CODE), 60)
-    assert len(found.whole) == 59
-    assert [tuple(damage) for damage in found.damages] == [(21, 1, 20, 1)]
+    assert len(found.valid_lines) == 59
+    assert [tuple(damage) for damage in found.damaged_ranges] == [(21, 1, 20, 1)]
 
 
 def test_lines_that_claim_any_number_cost_little() -> None:

@@ -44,12 +44,12 @@ class Child:
 
     def __init__(self, env: dict[str, str], needle: bytes, hidden: bool) -> None:
         self.needle = needle
-        self.hidden = hidden
+        self.is_secret_memory = hidden
         self._env = env
         self.process: Process | None = None
 
     def start(self, code: str) -> None:
-        without = "" if self.hidden else "arena._map_secret_memory = lambda size: None\n"
+        without = "" if self.is_secret_memory else "arena._map_secret_memory = lambda size: None\n"
         self.process = start_python(_PROLOGUE + without + textwrap.dedent(code), self._env)
 
     def reach(self, step: str) -> list[str]:
@@ -64,14 +64,14 @@ class Child:
 
     @property
     def while_kept(self) -> int:
-        return 0 if self.hidden else 1
+        return 0 if self.is_secret_memory else 1
 
 
 @pytest.fixture(params=["hidden", "locked"])
 def pages(request: pytest.FixtureRequest) -> str:
     from factorywager.model.arena import Arena
 
-    if request.param == "hidden" and not Arena(4096).hidden:
+    if request.param == "hidden" and not Arena(4096).is_secret_memory:
         pytest.skip("needs memfd_secret(2): boot with secretmem.enable=1 where the kernel is older than 6.5")
     return request.param
 

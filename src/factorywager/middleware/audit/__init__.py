@@ -44,15 +44,15 @@ class AuditMiddleware:
 
     Args:
         cache: its hits are counted.
-        demanded: reject operations that cannot be recorded, regardless of the user's settings.
+        is_required: reject operations that cannot be recorded, regardless of the user's settings.
     """
 
     verbs: frozenset[Verb] | None = None
     every_read = False
 
-    def __init__(self, cache: Cache | None, demanded: bool) -> None:
+    def __init__(self, cache: Cache | None, is_required: bool) -> None:
         self._cache = cache
-        self.demanded = demanded
+        self.is_required = is_required
         self._recorder: AuditRecorder | None = None
         self._next_check = 0.0
 
@@ -61,7 +61,7 @@ class AuditMiddleware:
         if now >= self._next_check:
             self._next_check = now + _RECHECK_SECONDS
             self._refresh_recorder()
-        if (self._recorder is None and not self.demanded) or get_isolated_store() is not None:
+        if (self._recorder is None and not self.is_required) or get_isolated_store() is not None:
             return call_next()
         if self._recorder is None:
             self._next_check = 0.0
@@ -89,4 +89,4 @@ class AuditMiddleware:
         if log is None:
             self._recorder = None
         elif self._recorder is None or self._recorder.log is not log:
-            self._recorder = AuditRecorder(log, self._cache, self.demanded)
+            self._recorder = AuditRecorder(log, self._cache, self.is_required)

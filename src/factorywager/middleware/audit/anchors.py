@@ -42,12 +42,12 @@ class LogAnchor(NamedTuple):
 
     Attributes:
         number: how many records it had.
-        code: of the last one; it vouches for all before it.
+        mac: of the last one; it vouches for all before it.
         time: microseconds since 1970.
     """
 
     number: int
-    code: bytes
+    mac: bytes
     time: int
 
 
@@ -110,15 +110,15 @@ def draft_mismatch_record(directory: str, state: LogState, by: str, anchor: LogA
     if anchor.number <= number:
         from .segments import find_record_mac
 
-        mac = state.before if anchor.number == number else find_record_mac(directory, anchor.number - 1)
-        if mac in (None, anchor.code):  # a record that was pruned has no code any more
+        mac = state.last_mac if anchor.number == number else find_record_mac(directory, anchor.number - 1)
+        if mac in (None, anchor.mac):  # a record that was pruned has no code any more
             return []
     return [draft_record("replaced", {"by": by, "records": anchor.number})]
 
 
 def is_due(state: LogState) -> bool:
     """Whether a new anchor should be saved in the store."""
-    behind = state.step.number - state.anchored
+    behind = state.step.number - state.anchored_number
     return behind >= _INTERVAL_RECORDS or (
         behind > 0 and time_ns() // 1000 - state.anchored_at >= _INTERVAL_MICROSECONDS
     )
@@ -137,7 +137,7 @@ def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
         )
         if drafts:
             state = (yield from log.write(drafts)) or state
-        anchor = encode_anchor(state.step.number, state.before, state.anchored_at)
+        anchor = encode_anchor(state.step.number, state.last_mac, state.anchored_at)
         yield from store.set(ref, Secret(anchor), terms, PLAIN)
     except StoreError:  # the next write tries again, when it is due
         return False

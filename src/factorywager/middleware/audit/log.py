@@ -116,8 +116,8 @@ class AuditLog:
 
     def append(self, writer: LogWriter, state: LogState, drafts: Sequence[RecordDraft]) -> LogState:
         """Append records while holding the lock, even if the log is off, and anchor the last in the kernel."""
-        if not writer.introduced:
-            writer.kernel = anchors.make_kernel_writer(state.log)
+        if not writer.described_in_segment:
+            writer.save_kernel_anchor = anchors.make_kernel_writer(state.log)
         # the files may be an old copy, and the kernel's anchor is about to be overwritten
         if not writer.is_sole_writer:
             drafts = [
@@ -128,7 +128,7 @@ class AuditLog:
             ]
         self.switches = state.switches
         state = writer.append(state, drafts, self.who)
-        writer.kernel(anchors.encode_anchor(state.step.number, state.before, time_ns() // 1000))
+        writer.save_kernel_anchor(anchors.encode_anchor(state.step.number, state.last_mac, time_ns() // 1000))
         return state
 
     def mark_anchored(self) -> Flow[LogState | None]:
@@ -137,7 +137,7 @@ class AuditLog:
         try:
             state = writer.state()
             if state is not None:
-                state = state._replace(anchored=state.step.number, anchored_at=time_ns() // 1000)
+                state = state._replace(anchored_number=state.step.number, anchored_at=time_ns() // 1000)
                 writer.save(state)
             return state
         finally:

@@ -48,13 +48,13 @@ def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegment
     active = list_segments(directory)[-1:]
     now = time() * 1e6
     for segment, checked in check_segments(directory, seed):
-        if checked.place.step.number > tree.size:  # otherwise a killed prune left it behind
-            times = [peek_time(line) for line in checked.whole]
+        if checked.end_position.step.number > tree.size:  # otherwise a killed prune left it behind
+            times = [peek_time(line) for line in checked.valid_lines]
             # a clock that was wrong for a while does not decide about the other records
             is_old = any(each < before * 1e6 for each in times)
             if segment in active or not is_old or any(before * 1e6 <= each <= now for each in times):
                 break
-            tree.add(checked.whole)
+            tree.add(checked.valid_lines)
         old.append(segment)
     return PrunableSegments(old, tree)
 
@@ -71,7 +71,7 @@ def prune(directory: str, old: PrunableSegments) -> Flow[None]:
     try:
         state = writer.state()
         assert state is not None  # it has segments
-        peaks = [peak.hex() for peak in old.tree.peaks]
+        peaks = [peak.hex() for peak in old.tree.subtree_roots]
         log.append(writer, state, [draft_record("pruned", {"who": log.who, "to": old.tree.size, "peaks": peaks})])
     finally:
         log.release()
@@ -120,9 +120,9 @@ def build_trees(directory: str, seed: bytes, sizes: Sequence[int]) -> list[Merkl
     pruned = tree.copy()
     trees = {size: pruned for size in sizes if size <= pruned.size}
     for _, checked in check_segments(directory, seed):
-        if checked.place.step.number <= pruned.size:
+        if checked.end_position.step.number <= pruned.size:
             continue
-        first, lines = tree.size, checked.whole
+        first, lines = tree.size, checked.valid_lines
         for size in sorted(size for size in {*sizes} if first < size <= first + len(lines)):
             tree.add(lines[tree.size - first : size - first])
             trees[size] = tree.copy()

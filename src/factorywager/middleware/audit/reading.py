@@ -90,7 +90,7 @@ class LogReader:
             line, step = lines[at], keys.find_step(lines[at])
             record = decode_record(line, step)
             if record is not None:
-                previous_mac = lines[at - 1][CODE] if at else segment_start.before
+                previous_mac = lines[at - 1][CODE] if at else segment_start.last_mac
                 trusted = step is not None and verify_lines([line], 0, step, previous_mac)[0] == 1
                 yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
 

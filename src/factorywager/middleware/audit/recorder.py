@@ -44,16 +44,16 @@ class AuditRecorder:
     Args:
         log: it is on, or was a moment ago.
         cache: the reads that it answers are counted.
-        demanded: refuse operations that cannot be recorded, whatever the user has chosen.
+        is_required: refuse operations that cannot be recorded, whatever the user has chosen.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, log: AuditLog, cache: Cache | None, demanded: bool) -> None:
+    def __init__(self, log: AuditLog, cache: Cache | None, is_required: bool) -> None:
         self.log = log
         self._cache = cache
         self._cached_reads: CachedReads | None = None
-        self._demanded = demanded
+        self._is_required = is_required
 
     def run_recorded(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         """The operation, and its record.
@@ -61,11 +61,11 @@ class AuditRecorder:
         Raises:
             UnrecordedError: it cannot be recorded, and must be.
         """
-        required = self._demanded or bool(self.log.switches & REQUIRED)
+        required = self._is_required or bool(self.log.switches & REQUIRED)
         writes = operation.verb.writes
         started = perf_counter()
         if required and writes:
-            yield from self._record(operation, operation.names, context, _BEGUN, None, or_refuse=True)
+            yield from self._record(operation, operation.names, context, _BEGUN, None, must_record=True)
         names = operation.names
         try:
             result = yield from call_next()
@@ -81,7 +81,7 @@ class AuditRecorder:
         outcome, names = get_outcome(operation, context, result), get_affected_names(operation, result)
         try:
             state = yield from self._record(
-                operation, names, context, outcome, seconds, or_refuse=required and not writes
+                operation, names, context, outcome, seconds, must_record=required and not writes
             )
         except BaseException:
             _wipe(result)
@@ -105,18 +105,18 @@ class AuditRecorder:
         outcome: str,
         seconds: float | None,
         *,
-        or_refuse: bool = False,
+        must_record: bool = False,
     ) -> Flow[LogState | None]:
         """Write one record; returns the log's new state, or ``None`` if nothing was recorded.
 
         Args:
             names: the entries that were meant, or found.
             outcome: the outcome, or `_BEGUN`.
-            or_refuse: raise if there is none.
+            must_record: raise if there is none.
         """
         try:
             state = yield from self.log.write([self._draft(operation, names, context.store, outcome, seconds)])
-            if state is None and or_refuse:
+            if state is None and must_record:
                 raise UnrecordedError(
                     "an audit log is required, but audit logging was turned off", hint="run `fw audit on`"
                 )
@@ -124,7 +124,7 @@ class AuditRecorder:
         except StoreError as error:
             if isinstance(error, UnrecordedError):
                 raise
-            if or_refuse:
+            if must_record:
                 raise UnrecordedError(f"audit logging is required, but it failed: {error}", hint=error.hint) from None
             if self.log.count_missed():
                 warn_observer_failure(f"the {operation} operation was not recorded in the audit log", error)

@@ -158,10 +158,10 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
     for segment in segments:
         data = segment.data()
         checked = check_segment(data, position, head.number + _MAX_SEGMENT_RECORDS)
-        position = checked.place
-    last = checked.whole[-1] if checked.whole else b""
+        position = checked.end_position
+    last = checked.valid_lines[-1] if checked.valid_lines else b""
     size = data.rfind(last) + len(last) + 1
-    return state._replace(step=position.step, before=position.before, segment=int(segments[-1].name[:8]), size=size)
+    return state._replace(step=position.step, last_mac=position.last_mac, segment=int(segments[-1].name[:8]), size=size)
 
 
 def read_seed(operations: BaseOperations, state: LogState) -> Flow[bytes]:

@@ -28,23 +28,23 @@ class IntactSegment(NamedTuple):
 
     Attributes:
         size: how many bytes it has.
-        sum: their hash.
+        digest: their hash.
         first: the number of its first record.
-        before: the code of the record before that.
+        previous_mac: the MAC of the record before that.
         end: the number of the record after its last.
-        last: the code of its last record.
+        last_mac: the MAC of its last record.
     """
 
     size: int
-    sum: str
+    digest: str
     first: int
-    before: str
+    previous_mac: str
     end: int
-    last: str
+    last_mac: str
 
     def begins_at(self, position: RecordPosition) -> bool:
         """Whether it begins there."""
-        return (self.first, self.before.encode()) == (position.step.number, position.before)
+        return (self.first, self.previous_mac.encode()) == (position.step.number, position.last_mac)
 
 
 class VerifiedSegments:
@@ -87,17 +87,17 @@ class VerifiedSegments:
             known = SegmentLines(lambda: _lines(data[: intact.size], decompress), intact.end - intact.first)
             checked = check_segment(
                 data[intact.size :],
-                RecordPosition(advance_to(position.step, intact.end), intact.last.encode()),
+                RecordPosition(advance_to(position.step, intact.end), intact.last_mac.encode()),
                 limit(),
             )
-            if checked.damages or checked.notable:  # whose places are counted from the segment's beginning
+            if checked.damaged_ranges or checked.log_events:  # whose places are counted from the segment's beginning
                 checked = check_all()
             else:
-                checked = checked._replace(whole=[*known, *checked.whole] if checked.whole else known)
-        if not checked.damages and not checked.notable:
-            same = intact is not None and checked.whole is known
+                checked = checked._replace(valid_lines=[*known, *checked.valid_lines] if checked.valid_lines else known)
+        if not checked.damaged_ranges and not checked.log_events:
+            same = intact is not None and checked.valid_lines is known
             self._found[name] = (
-                intact if intact is not None and same else summarize_intact(data, position, checked.place)
+                intact if intact is not None and same else summarize_intact(data, position, checked.end_position)
             )
         return checked
 
@@ -114,7 +114,7 @@ class VerifiedSegments:
             read: returns its lines.
         """
         self._found[name] = intact
-        end = RecordPosition(advance_to(position.step, intact.end), intact.last.encode())
+        end = RecordPosition(advance_to(position.step, intact.end), intact.last_mac.encode())
         return CheckedSegment(end, SegmentLines(read, intact.end - intact.first), [], {})
 
     def save(self) -> None:
@@ -149,12 +149,12 @@ class VerifiedSegments:
 def summarize_intact(data: bytes, position: RecordPosition, end: RecordPosition) -> IntactSegment:
     """Summarize a segment that is intact between two positions."""
     first, last = position.step.number, end.step.number
-    return IntactSegment(len(data), _hash(data), first, position.before.decode(), last, end.before.decode())
+    return IntactSegment(len(data), _hash(data), first, position.last_mac.decode(), last, end.last_mac.decode())
 
 
 def _is_unchanged(intact: IntactSegment, data: bytes, position: RecordPosition) -> bool:
     """Whether a segment at this position still begins with the bytes that were found intact."""
-    return intact.begins_at(position) and intact.size <= len(data) and intact.sum == _hash(data[: intact.size])
+    return intact.begins_at(position) and intact.size <= len(data) and intact.digest == _hash(data[: intact.size])
 
 
 def _lines(data: bytes, decompress: Callable[[bytes], bytes] | None) -> bytes:

@@ -31,7 +31,7 @@ _ROUNDS: Final = 3  # writing after a damage shows it in another form, once
 
 
 class LogFault(NamedTuple):
-    """Something in a log that is not as it was written; see `Damage`.
+    """Something in a log that is not as it was written; see `DamagedRange`.
 
     Attributes:
         where: the file; or the memory that disagrees with the log.
@@ -57,12 +57,12 @@ class LogFault(NamedTuple):
 
 
 def describe_witness(by: str) -> str:
-    """`AnchorWitness.by`, which is also a value in JSON, as a message shows it."""
+    """`StoredAnchor.by`, which is also a value in JSON, as a message shows it."""
     names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
     return names.get(by, describe_store(by))
 
 
-class AnchorWitness(NamedTuple):
+class StoredAnchor(NamedTuple):
     """An anchor and the name of the place that holds it."""
 
     by: str
@@ -85,7 +85,7 @@ class LogVerdict(NamedTuple):
     records: int
     end: int
     faults: list[LogFault]
-    complete: AnchorWitness | None
+    complete: StoredAnchor | None
     unasked: dict[str, str]
     notes: list[LogRecord]
     accepted: list[LogFault] = []  # noqa: RUF012 - it is never changed
@@ -104,7 +104,7 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
     """
     seed = yield from read_seed(operations, state)
     unavailable: dict[str, str] = {}
-    witnesses = [AnchorWitness("the log's state", LogAnchor(state.step.number, state.before, 0))]
+    stored_anchors = [StoredAnchor("the log's state", LogAnchor(state.step.number, state.last_mac, 0))]
     for by, read_anchor in (
         ("the kernel", _read_kernel_anchor(state.log)),
         (state.store, anchors.read_from_store(operations, state.log)),
@@ -117,8 +117,8 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
             if anchor is None:
                 unavailable[by] = "it has no checkpoint of this log yet"
             else:
-                witnesses.append(AnchorWitness(by, anchor))
-    return _verify_segments(directory, seed, witnesses)._replace(unasked=unavailable)
+                stored_anchors.append(StoredAnchor(by, anchor))
+    return _verify_segments(directory, seed, stored_anchors)._replace(unasked=unavailable)
 
 
 def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
@@ -126,11 +126,11 @@ def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:
     return anchors.read_from_kernel(log)
 
 
-def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]) -> LogVerdict:
+def _verify_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnchor]) -> LogVerdict:
     """Check all segments, and compare them with the anchors.
 
     Args:
-        witnesses: the log's own first.
+        stored_anchors: the log's own first.
     """
     records = end = 0
     accepted: dict[int, LogRecord] = {}
@@ -138,18 +138,18 @@ def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]
     notes: list[LogRecord] = []
     macs = {0: NO_CODE}
     for segment, checked in check_segments(directory, seed):
-        records += len(checked.whole)
-        end = checked.place.step.number
-        notes += checked.notable.values()
-        for note in checked.notable.values():
+        records += len(checked.valid_lines)
+        end = checked.end_position.step.number
+        notes += checked.log_events.values()
+        for note in checked.log_events.values():
             if note.op == _ACCEPTED and _is_authentic(note, checked):  # else a program could accept its own changes
                 accepted[note.number] = note
         faults += [
             LogFault(segment.name, *damage)
-            for damage in checked.damages
-            if damage.missing or damage.line + damage.lines not in checked.notable  # else a killed writer's
+            for damage in checked.damaged_ranges
+            if damage.missing or damage.line + damage.lines not in checked.log_events  # else a killed writer's
         ]
-        for _, (number, *_) in witnesses:
+        for _, (number, *_) in stored_anchors:
             if number not in macs and (mac := _find_mac_before(checked, number)) is not None:
                 macs[number] = mac
     pruned = max((int(note.members["to"]) for note in notes if note.op == "pruned"), default=0)
@@ -158,12 +158,12 @@ def _verify_segments(directory: str, seed: bytes, witnesses: list[AnchorWitness]
     for note in notes:
         if note.op == "replaced":
             faults.append(_make_mismatch_fault(note.members["by"], note.number, note.members["records"]))
-    for by, (number, mac, _) in witnesses:
+    for by, (number, mac, _) in stored_anchors:
         if macs.get(number) != mac and number > pruned:
             faults.append(_make_mismatch_fault(by, end, number))
     known = {tuple(each) for note in accepted.values() for each in note.members["faults"]}
     unaccepted = [fault for fault in faults if _normalize_fault(fault) not in known]
-    best = max(witnesses[1:], key=lambda witness: witness.anchor.number, default=None)
+    best = max(stored_anchors[1:], key=lambda stored: stored.anchor.number, default=None)
     return LogVerdict(
         records,
         end,
@@ -209,7 +209,7 @@ def _normalize_fault(fault: LogFault) -> tuple[object, ...]:
 
 def _is_authentic(note: LogRecord, checked: CheckedSegment) -> bool:
     """Whether a record is genuine, and not just a line that looks like one."""
-    return any(peek_number(line) == note.number for line in checked.whole)
+    return any(peek_number(line) == note.number for line in checked.valid_lines)
 
 
 def _make_mismatch_fault(by: str, end: int, number: int) -> LogFault:
@@ -219,7 +219,11 @@ def _make_mismatch_fault(by: str, end: int, number: int) -> LogFault:
 
 def _find_mac_before(checked: CheckedSegment, number: int) -> bytes | None:
     """The code of the last record before this number; ``None`` if it is not in this segment."""
-    if checked.place.step.number <= number:
-        return checked.place.before if checked.place.step.number == number and checked.whole else None
+    if checked.end_position.step.number <= number:
+        return (
+            checked.end_position.last_mac
+            if checked.end_position.step.number == number and checked.valid_lines
+            else None
+        )
     mark = b'{"n":%d,' % (number - 1)
-    return next((line[CODE] for line in reversed(checked.whole) if line.startswith(mark)), None)
+    return next((line[CODE] for line in reversed(checked.valid_lines) if line.startswith(mark)), None)

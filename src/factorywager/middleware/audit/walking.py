@@ -56,7 +56,7 @@ def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, Check
                 segment.name, segment.raw(), decompress_segment if segment.is_compressed else None, position, limit
             )
         yield segment, checked
-        position = checked.place
+        position = checked.end_position
     checks.save()
 
 
@@ -135,7 +135,7 @@ def _check(segments: Sequence[Segment], step: RatchetStep, limit: int) -> dict[s
         position = find_segment_start(data, step) if number is not None and step.number <= number < limit else None
         if position is not None:
             checked = check_segment(data, position, limit)
-            step = checked.place.step
-            if not checked.damages and not checked.notable:
-                found[segment.name] = summarize_intact(raw, position, checked.place)
+            step = checked.end_position.step
+            if not checked.damaged_ranges and not checked.log_events:
+                found[segment.name] = summarize_intact(raw, position, checked.end_position)
     return found

@@ -74,8 +74,8 @@ class LogWriter:
         directory: the log's, which exists.
 
     Attributes:
-        introduced: the number of the last segment that contains a description of this process.
-        kernel: gives the kernel an anchor to remember (`anchors.make_kernel_writer`).
+        described_in_segment: the number of the last segment that contains a description of this process.
+        save_kernel_anchor: gives the kernel an anchor to remember (`anchors.make_kernel_writer`).
 
     Raises:
         CorruptError: the state is damaged.
@@ -87,8 +87,8 @@ class LogWriter:
         self._state = SharedFile(f"{directory}{os.sep}state", FAILURES)
         self._segment: SharedFile | None = None
         self._number = 0  # of the segment that is open
-        self.introduced = 0
-        self.kernel: Callable[[bytes], None] = lambda anchor: None
+        self.described_in_segment = 0
+        self.save_kernel_anchor: Callable[[bytes], None] = lambda anchor: None
         self._last: LogState | None = None  # if the files are as this process has left them
 
     def refresh(self) -> bool:
@@ -137,12 +137,12 @@ class LogWriter:
             state = self._recover_tail(state)
         if state.size >= _SEGMENT_BYTES:  # one that was killed here may have begun the next segment
             state = self._recover_tail(state._replace(segment=state.segment + 1, size=0))
-        if self.introduced != state.segment:
+        if self.described_in_segment != state.segment:
             from .identity import describe_process
 
             drafts = [draft_record("who", {"who": who, **describe_process()}), *drafts]
         state = self._put(state, drafts)
-        self.introduced = state.segment
+        self.described_in_segment = state.segment
         return state
 
     def sync(self) -> None:
@@ -168,12 +168,12 @@ class LogWriter:
         notes: list[RecordDraft] = []
         if size < state.size:
             text = b"\n" * (size > 0 and file.read(1, size - 1) != b"\n")
-            notes = [draft_record("lost", {"bytes": state.size - size, "after": state.before.decode()})]
+            notes = [draft_record("lost", {"bytes": state.size - size, "after": state.last_mac.decode()})]
         else:
             rest = file.read(size - state.size, state.size)
             *lines, end = rest.split(b"\n")
-            good, step, previous_mac = verify_lines(lines, 0, state.step, state.before)
-            state = state._replace(step=step, before=previous_mac)
+            good, step, previous_mac = verify_lines(lines, 0, state.step, state.last_mac)
+            state = state._replace(step=step, last_mac=previous_mac)
             rest = b"\n".join([*lines[good:], end])
             if rest:
                 text = b"\n" * (not rest.endswith(b"\n"))
@@ -216,5 +216,5 @@ class LogWriter:
 
 def _head(state: LogState) -> RecordDraft:
     """The first record of a segment."""
-    members = {"log": state.log, "segment": state.segment, "after": state.before.decode(), "format": FORMAT}
+    members = {"log": state.log, "segment": state.segment, "after": state.last_mac.decode(), "format": FORMAT}
     return draft_record("head", members)

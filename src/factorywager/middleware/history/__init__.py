@@ -49,7 +49,7 @@ class HistoryMiddleware:
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         if not context.cached:
-            context.view = partial(self._view, operation.verb)
+            context.wrap_store = partial(self._view, operation.verb)
         return call_next()
 
     def close(self) -> None:

@@ -59,7 +59,7 @@ class HistoryStore:
 
     def __init__(self, store: Store, *, keeping: bool) -> None:
         self._store = store
-        self._keeping = keeping
+        self._keeps_versions = keeping
         # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
         attributes = vars(self)
         attributes.update(
@@ -112,7 +112,7 @@ class HistoryStore:
         return [_apply_backdate(info, backdates.get(Ref(info.service, info.name))) for info in infos]
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        if self._keeping:
+        if self._keeps_versions:
             yield from self._archive_replaced(ref.service, {ref.name: value}, terms)
         yield from self._store.set(ref, value, terms, options._replace(expires=None))
         yield from self._update_dates(ref.service, (ref.name,), options.expires, terms)
@@ -123,13 +123,13 @@ class HistoryStore:
         return deleted
 
     def _set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[Any]:
-        if self._keeping:
+        if self._keeps_versions:
             yield from self._archive_replaced(service, values, terms)
         yield from self._untyped_store.set_many(service, values, terms, options._replace(expires=None))
         yield from self._update_dates(service, tuple(values), options.expires, terms)
 
     def _set_each(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[Any]:
-        if self._keeping:
+        if self._keeps_versions:
             yield from self._archive_replaced(service, values, terms)
         outcomes = yield from self._untyped_store.set_each(service, values, terms, options._replace(expires=None))
         stored = tuple(name for name, error in outcomes.items() if error is None)

@@ -107,7 +107,7 @@ def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, ref
 
 def _ask_once(unlocker: Unlocker, record: KeyRecord, refs: Sequence[Ref]) -> None:
     """Prompt, unless another thread or task has done so meanwhile."""
-    with unlocker.asking:
+    with unlocker.prompt_lock:
         if unlocker.ask is not None and unlocker.failure is None and record.key_id not in unlocker.keys:
             try:
                 unlocker.keys |= record.list_keys(unlocker.ask(record, refs))
@@ -120,7 +120,7 @@ def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequenc
     """Return ``refs`` and the protected entries that the command has announced."""
     protected_refs = dict.fromkeys(refs)
     announced = [*unlocker.announced]
-    for find in unlocker.finders:
+    for find in unlocker.ref_finders:
         with suppress(FactoryWagerError, OSError):  # reported when the command gets there
             announced += find()
     for ref in dict.fromkeys(announced):

@@ -67,7 +67,7 @@ class UserPrompter:
         self._messages: list[str] = []  # for the next dialog
         self._notice: Pinentry | None = None
         self._pauses: list[pause_deadlines] = []
-        self._turn = ExitStack()
+        self._prompt_lock = ExitStack()
 
     def __enter__(self) -> UserPrompter:
         self._pauses.append(pause_deadlines())
@@ -78,7 +78,7 @@ class UserPrompter:
         self._pauses.pop().__exit__()
         self._close_notice()
         if not self._pauses:
-            self._turn.close()
+            self._prompt_lock.close()
 
     @property
     def is_present(self) -> bool:
@@ -171,7 +171,7 @@ class UserPrompter:
     @contextmanager
     def _use_terminal(self, terminal: Prompts) -> Iterator[Prompts]:
         with self:
-            self._turn.enter_context(terminal.reserve_terminal())
+            self._prompt_lock.enter_context(terminal.reserve_terminal())
             if not self._is_announced:
                 self._is_announced = True
                 terminal.tell(f"{escape_text(self._purpose)}\n")

@@ -117,14 +117,14 @@ _creation_locks: Final[dict[tuple[str, Ref], _CreationLock]] = {}  # of values t
 class _AcquireCreationLock(Request[bool]):
     """Acquire a `_CreationLock`. Returns ``False`` on re-entry, from ``make`` or a signal handler."""
 
-    __slots__ = ("_deadline", "_turn")
+    __slots__ = ("_creation_lock", "_deadline")
 
     def __init__(self, creation_lock: _CreationLock, deadline: Deadline) -> None:
-        self._turn = creation_lock
+        self._creation_lock = creation_lock
         self._deadline = deadline
 
     def perform(self) -> bool:
-        creation_lock, thread_id = self._turn, get_ident()
+        creation_lock, thread_id = self._creation_lock, get_ident()
         if (
             creation_lock.thread == thread_id
         ):  # also if a task of this thread's loop has it, which stands still meanwhile
@@ -136,7 +136,7 @@ class _AcquireCreationLock(Request[bool]):
     async def perform_async(self) -> bool:
         import asyncio
 
-        creation_lock, thread_id, task = self._turn, get_ident(), asyncio.current_task()
+        creation_lock, thread_id, task = self._creation_lock, get_ident(), asyncio.current_task()
         if creation_lock.thread == thread_id and creation_lock.task in (None, task):
             return False
         await creation_lock.lock.acquire(self._deadline).perform_async()

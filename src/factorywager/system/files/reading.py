@@ -42,14 +42,14 @@ class FileKind(NamedTuple):
     """A kind of input file: its name in messages (``a baseline``), its size limit and its error hints."""
 
     noun: str
-    longest: int
+    max_size: int
     failures: FileErrors = PLAIN
     hint: str | None = None  # for a directory or a device
 
     def check_size(self, path: str, size: int) -> None:
         """Raise `TooLongError` if a file of this kind cannot have so many bytes."""
-        if size > self.longest:
-            raise TooLongError(f"{path} is too large: the limit for {self.noun} is {self.longest:,} bytes")
+        if size > self.max_size:
+            raise TooLongError(f"{path} is too large: the limit for {self.noun} is {self.max_size:,} bytes")
 
 
 def describe_path(path: str) -> str:
@@ -199,7 +199,7 @@ def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_fr
         os.close(descriptor)
 
 
-def is_planted(path: str, start: str) -> bool:
+def may_be_planted(path: str, start: str) -> bool:
     """Whether another user may have put a file or directory into a folder above ``start``; see `read_owned`."""
     try:
         status = os.lstat(path)

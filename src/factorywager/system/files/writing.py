@@ -16,8 +16,8 @@ from .exchange import rename_no_replace, replace, sync_directory
 from .private import create_private, discard, require_write_access, write_all
 
 # Linux only; elsewhere this is a directory that is opened for writing, which fails (EISDIR).
-_NAMELESS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
-_NAMED: Final = CREATE & ~os.O_WRONLY | os.O_RDWR
+_TMPFILE_FLAGS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
+_NAMED_FILE_FLAGS: Final = CREATE & ~os.O_WRONLY | os.O_RDWR
 
 
 def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = PLAIN) -> None:
@@ -96,9 +96,9 @@ def _create_temporary(temporary: str, mode: int) -> tuple[int, bool]:
         OSError: it cannot be made.
     """
     try:
-        return os.open(os.path.dirname(temporary), _NAMELESS, mode), False
+        return os.open(os.path.dirname(temporary), _TMPFILE_FLAGS, mode), False
     except OSError:
-        return os.open(temporary, _NAMED, mode), True
+        return os.open(temporary, _NAMED_FILE_FLAGS, mode), True
 
 
 def _link_or_copy(descriptor: int, temporary: str, mode: int) -> None:
@@ -110,7 +110,7 @@ def _link_or_copy(descriptor: int, temporary: str, mode: int) -> None:
     with suppress(OSError):
         os.link(f"/proc/self/fd/{descriptor}", temporary, src_dir_fd=descriptor, follow_symlinks=True)  # open(2)
         return
-    copy, offset = os.open(temporary, _NAMED, mode), 0
+    copy, offset = os.open(temporary, _NAMED_FILE_FLAGS, mode), 0
     try:
         while piece := read_at(descriptor, 1 << 20, offset):
             write_all(copy, piece)

@@ -62,7 +62,7 @@ class OutputRelay:
         self.failure: OSError | None = None
         self.broken: Exception | None = None
         self.at_end = False
-        self._make = make_filter
+        self._make_filter = make_filter
         self._stop, self._stopped = os.pipe()
         self._stopping = False
         self._thread: threading.Thread | None = None
@@ -118,7 +118,7 @@ class OutputRelay:
                 self._close()
                 return
             if self.filter is None:
-                self.filter = self._make()
+                self.filter = self._make_filter()
             if not self._write(self.filter.feed(chunk)):
                 self._close()
                 return

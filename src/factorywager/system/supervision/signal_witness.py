@@ -30,12 +30,12 @@ _REPLY_TIMEOUT: Final = 1.0  # seconds; it does not answer if somebody has stopp
 _RECHECK_DELAY: Final = 0.01  # seconds: a kernel signals one member after the other, and may have begun with us
 
 
-class SignalWitness:
+class GroupSignalProbe:
     """The handle of the helper process. Create it before the program starts, with these signals blocked."""
 
     def __init__(self, signals: Iterable[int]) -> None:
         self._socket, child_socket = socket.socketpair()
-        self._pid = fork_child(lambda: _run_witness(child_socket, signals))
+        self._pid = fork_child(lambda: _run_probe(child_socket, signals))
         child_socket.close()
 
     def kill_on_parent_exit(self, program: int) -> None:
@@ -61,7 +61,7 @@ class SignalWitness:
         self._socket.close()
 
 
-def _run_witness(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
+def _run_probe(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
     """Answer until nobody can ask any more, in a process of its own."""
     close_other_descriptors(requests.fileno())
     for number in signals:  # macOS forgets one that is ignored, which some are at first, even if it is blocked

@@ -26,17 +26,17 @@ class ProgramStream(NamedTuple):
     """The pipe or terminal between a program and one or two of its standard descriptors.
 
     Attributes:
-        numbers: the descriptors of the program; two if our caller has one file behind both.
+        descriptors: the descriptors of the program; two if our caller has one file behind both.
         target: our own descriptor.
-        inner: the program's side.
-        outer: ours.
+        program_end: the program's side.
+        supervisor_end: ours.
         terminal: whether it is a pseudo-terminal.
     """
 
-    numbers: tuple[int, ...]
+    descriptors: tuple[int, ...]
     target: int
-    inner: int
-    outer: int
+    program_end: int
+    supervisor_end: int
     terminal: bool
 
 

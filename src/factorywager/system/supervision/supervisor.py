@@ -1,7 +1,7 @@
 """`Supervisor`: run a program as a child process, transparently to our caller.
 
 Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
-is in our process group; a `SignalWitness` tells them apart.  The program stays in that group, so that the terminal
+is in our process group; a `GroupSignalProbe` tells them apart.  The program stays in that group, so that the terminal
 stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
 restarted is ended together with its descendants (`CommandTree`).
 """
@@ -24,7 +24,7 @@ from .child import FORWARDED, ExecStatusPipe, fork_child, signal_own_group
 from .command_tree import CommandTree
 from .relay import STREAM_NAMES, OutputFilter, OutputRelay
 from .renewal import ReloadPolicy
-from .signal_witness import SignalWitness, keep_pending
+from .signal_witness import GroupSignalProbe, keep_pending
 from .streams import ProgramStream, copy_size, is_foreground, open_program_streams
 from .terminal import TerminalSession
 
@@ -55,8 +55,8 @@ class Supervisor:
         reload_policy: ReloadPolicy | None = None,
     ) -> None:
         self._program = program
-        self._make = make_filter
-        self._renewal = reload_policy
+        self._make_filter = make_filter
+        self._reload_policy = reload_policy
         self._tree = CommandTree() if reload_policy is not None and reload_policy.restarts else None
         self.replaced = False
         self._is_ending = False  # whether its user has asked for that
@@ -66,7 +66,7 @@ class Supervisor:
         self.relays: list[OutputRelay] = []
         self._watched = 0  # whose changes of state are seen: the program, or the leader of its session
         self._child = 0
-        self._left: list[OutputRelay] = []
+        self._unfinished_relays: list[OutputRelay] = []
 
     def run(self) -> int:
         """Run it; returns how it has ended, as waitpid(2) has it.
@@ -80,16 +80,16 @@ class Supervisor:
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | {signal.SIGTTOU})
         unhandled = [number for number in signals if signal.getsignal(number) is signal.SIG_DFL]
         try:
-            with SignalWitness(signals) as witness:
+            with GroupSignalProbe(signals) as probe:
                 with self._tree.mark_program(self._program) if self._tree else nullcontext(self._program) as program:
-                    self._start(program, mask, inherited is signal.SIG_IGN, witness)
+                    self._start(program, mask, inherited is signal.SIG_IGN, probe)
                 for relay in self.relays:
                     relay.start()
-                for number in unhandled:  # see `SignalWitness`
+                for number in unhandled:  # see `GroupSignalProbe`
                     signal.signal(number, keep_pending)
-                status = self._wait(signals, witness)
+                status = self._wait(signals, probe)
                 self._end_descendants(signals)
-            self._left = [relay for relay in self.relays if not relay.finish()]
+            self._unfinished_relays = [relay for relay in self.relays if not relay.finish()]
         finally:
             if self._session is not None:
                 self._session.close()
@@ -123,42 +123,44 @@ class Supervisor:
 
     def relay_in_background(self) -> None:
         """Fork a process that relays output from the program's surviving descendants, however long they run."""
-        if self._left:
+        if self._unfinished_relays:
             fork_child(self._relay_remaining, bound=False)
 
     def _relay_remaining(self) -> NoReturn:
         from threading import Thread
 
-        threads = [Thread(target=relay.resume) for relay in self._left]
+        threads = [Thread(target=relay.resume) for relay in self._unfinished_relays]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
         os._exit(0)
 
-    def _start(self, program: Program, mask: set[int], ignores_children: bool, witness: SignalWitness) -> None:
+    def _start(self, program: Program, mask: set[int], ignores_children: bool, probe: GroupSignalProbe) -> None:
         redirections: dict[int, int] = {}
-        if self._make is not None:
+        if self._make_filter is not None:
             uses_terminal = is_foreground(0) and os.isatty(1)
             if uses_terminal:
                 self._session = TerminalSession()
-                self.relays.append(OutputRelay(self._session.outer, 1, partial(self._make, "the terminal's output")))
+                self.relays.append(
+                    OutputRelay(self._session.supervisor_end, 1, partial(self._make_filter, "the terminal's output"))
+                )
             terminal = os.fstat(1).st_rdev if uses_terminal else None
             for stream in open_program_streams(excluded_device=terminal):
                 self._streams.append(stream)
-                make_filter = partial(self._make, STREAM_NAMES[stream.numbers])
-                self.relays.append(OutputRelay(stream.outer, stream.target, make_filter))
-                redirections.update(dict.fromkeys(stream.numbers, stream.inner))
+                make_filter = partial(self._make_filter, STREAM_NAMES[stream.descriptors])
+                self.relays.append(OutputRelay(stream.supervisor_end, stream.target, make_filter))
+                redirections.update(dict.fromkeys(stream.descriptors, stream.program_end))
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         if self._session is not None:
             self._watched, self._child = self._session.start(program, redirections, mask)
-            witness.kill_on_parent_exit(self._child)
+            probe.kill_on_parent_exit(self._child)
         else:
             exec_status = ExecStatusPipe()
 
             def exec_program() -> NoReturn:
-                witness.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
+                probe.kill_on_parent_exit(os.getpid())  # before it is the program, which may do anything at once
                 exec_status.exec_program(program, redirections, mask)
 
             self._watched = self._child = fork_child(exec_program)
@@ -168,24 +170,24 @@ class Supervisor:
         if ignores_children:
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for stream in self._streams:
-            os.close(stream.inner)
+            os.close(stream.program_end)
 
-    def _wait(self, signals: Collection[int], witness: SignalWitness) -> int:
+    def _wait(self, signals: Collection[int], probe: GroupSignalProbe) -> int:
         while True:
             status = self._poll_status()
             if status is not None:
                 if self._session is not None:
                     self._session.note_end(status)
                 return status
-            if self._renewal is not None and self._renewal.is_due():
-                self._renew(self._renewal)
+            if self._reload_policy is not None and self._reload_policy.is_due():
+                self._renew(self._reload_policy)
             if self._kill_at is not None and time.monotonic() >= self._kill_at:
                 self._send(signal.SIGKILL)
             number, sender = _wait_for_signal(signals)
             if number != signal.SIGCHLD and not self._is_echo(sender):
                 if number in _ENDING:
                     self.replaced, self._kill_at, self._is_ending = False, None, True  # it is its user who ends it
-                self._forward_signal(number, sender, witness)
+                self._forward_signal(number, sender, probe)
 
     def _is_echo(self, sender: int) -> bool:
         """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
@@ -249,7 +251,7 @@ class Supervisor:
                     return
                 os.waitpid(ended.si_pid, 0)
 
-    def _forward_signal(self, number: int, sender: int, witness: SignalWitness) -> None:
+    def _forward_signal(self, number: int, sender: int, probe: GroupSignalProbe) -> None:
         if number == signal.SIGWINCH:
             self._resize()
         if sender in (self._child, self._watched):
@@ -259,7 +261,7 @@ class Supervisor:
                 number == signal.SIGWINCH and not sender
             )  # the kernel tells it of its own terminal's new size
         else:
-            is_delivered = witness.group_received(number)
+            is_delivered = probe.group_received(number)
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
                 is_delivered = False  # it may have looked before the new size was there
         if self._tree is not None and (
@@ -271,10 +273,10 @@ class Supervisor:
 
     def _resize(self) -> None:
         if self._session is not None:
-            copy_size(0, self._session.outer)
+            copy_size(0, self._session.supervisor_end)
         for stream in self._streams:
             if stream.terminal:
-                copy_size(stream.target, stream.outer)
+                copy_size(stream.target, stream.supervisor_end)
 
     def _send(self, number: int) -> None:
         with suppress(ProcessLookupError, PermissionError):

@@ -45,11 +45,11 @@ class TerminalSession:
     """
 
     def __init__(self) -> None:
-        self.outer, self._inner = os.openpty()
+        self.supervisor_end, self._program_end = os.openpty()
         self._modes: list[Any] = termios.tcgetattr(_INPUT)
         self._is_raw = False
-        termios.tcsetattr(self._inner, termios.TCSANOW, self._modes)
-        copy_size(_INPUT, self.outer)
+        termios.tcsetattr(self._program_end, termios.TCSANOW, self._modes)
+        copy_size(_INPUT, self.supervisor_end)
         self._ended, self._ending = os.pipe()
         self._typing: threading.Thread | None = None
         self._child = 0
@@ -65,17 +65,17 @@ class TerminalSession:
         Raises:
             NotStartedError: it cannot be started.
         """
-        outer, inner = (os.fsencode(os.ttyname(each)) for each in (_INPUT, self._inner))
+        outer, inner = (os.fsencode(os.ttyname(each)) for each in (_INPUT, self._program_end))
         # gpg's agent asks for passphrases at the terminal that GPG_TTY names, whose keys are read here
         environment = {name: inner if value == outer else value for name, value in program.environment.items()}
         program = program._replace(environment=environment)
         exec_status = ExecStatusPipe()
         read, write = os.pipe()
-        redirections = dict.fromkeys((0, 1, 2), self._inner) | streams
+        redirections = dict.fromkeys((0, 1, 2), self._program_end) | streams
 
         def lead() -> NoReturn:
             os.setsid()
-            fcntl.ioctl(self._inner, termios.TIOCSCTTY, 0)
+            fcntl.ioctl(self._program_end, termios.TIOCSCTTY, 0)
             child = fork_child(lambda: self._become(exec_status, program, redirections, mask))
             with suppress(OSError):
                 os.setpgid(child, child)  # parent and child both do this, whichever runs first
@@ -89,7 +89,7 @@ class TerminalSession:
         os.close(read)
         exec_status.wait(program)
         (self._child,) = _PID.unpack(message)
-        os.close(self._inner)
+        os.close(self._program_end)
         self.enter()
         self._typing = threading.Thread(target=self._type, name="factorywager-typing", daemon=True)
         self._typing.start()
@@ -99,19 +99,19 @@ class TerminalSession:
         self, exec_status: ExecStatusPipe, program: Program, streams: dict[int, int], mask: Iterable[int]
     ) -> NoReturn:
         os.setpgid(0, 0)
-        os.tcsetpgrp(self._inner, os.getpid())  # SIGTTOU is blocked
+        os.tcsetpgrp(self._program_end, os.getpid())  # SIGTTOU is blocked
         exec_status.exec_program(program, streams, mask)
 
     def _lead(self, child: int) -> NoReturn:
         redirect_to_null(0, 1, 2)
-        os.close(self.outer)
+        os.close(self.supervisor_end)
         while True:
             _, status = os.waitpid(child, os.WUNTRACED)
             if not os.WIFSTOPPED(status):
                 os._exit(exit_like_child(status))
             os.kill(os.getpid(), signal.SIGSTOP)  # our parent sees it, and stops too
             with suppress(OSError):
-                os.tcsetpgrp(self._inner, child)
+                os.tcsetpgrp(self._program_end, child)
                 os.killpg(child, signal.SIGCONT)
 
     # --- our caller's terminal ----------------------------------------------------------------
@@ -125,7 +125,7 @@ class TerminalSession:
             with suppress(termios.error):
                 tty.setraw(_INPUT, termios.TCSADRAIN)
                 self._is_raw = True
-            copy_size(_INPUT, self.outer)
+            copy_size(_INPUT, self.supervisor_end)
 
     def leave(self) -> None:
         """Give our caller's terminal back as it was."""
@@ -142,11 +142,12 @@ class TerminalSession:
 
     def _note_keys(self, typed: bytes) -> None:
         with suppress(OSError, termios.error):
-            *_, flags, _, _, keys = termios.tcgetattr(self.outer)
+            *_, flags, _, _, keys = termios.tcgetattr(self.supervisor_end)
             for number, key in ((signal.SIGQUIT, keys[termios.VQUIT]), (signal.SIGINT, keys[termios.VINTR])):
                 if key in typed and key not in b"\0\xff":  # _POSIX_VDISABLE on Linux and macOS
                     self._last_key = number
-                    if flags & termios.ISIG and os.tcgetpgrp(self.outer) == self._child:  # not a job of an inner shell
+                    # not a job of an inner shell
+                    if flags & termios.ISIG and os.tcgetpgrp(self.supervisor_end) == self._child:
                         self.interrupt = number
 
     def close(self) -> None:
@@ -173,6 +174,6 @@ class TerminalSession:
                 self._note_keys(typed)
                 at = 0
                 while at < len(typed):
-                    at += os.write(self.outer, typed[at:])
+                    at += os.write(self.supervisor_end, typed[at:])
             except OSError:  # the terminal, or the program's, is gone
                 return

@@ -43,17 +43,17 @@ class WindowsRelay:
         show: see `OutputWriter`.
 
     Attributes:
-        inner: the descriptor for the program; `start` closes ours.
+        program_end: the descriptor for the program; `start` closes ours.
         failure: why output was lost, unless its reader is gone.
-        is_cut: whether the stream was closed while a process that outlives the program had it.
+        is_truncated: whether the stream was closed while a process that outlives the program had it.
     """
 
     def __init__(self, target: int, make_filter: Callable[[], OutputFilter], show: ShowText | None) -> None:
         self.failure: str | None = None
-        self.is_cut = False
+        self.is_truncated = False
         self._target = target
         self._writer = OutputWriter(target, show)
-        self._make = make_filter
+        self._make_filter = make_filter
         self._give_up = inf
         self._thread = threading.Thread(target=self._carry, name="factorywager-relay", daemon=True)
         # One inbound instance, which we connect to ourselves: nobody else can read it.
@@ -62,10 +62,10 @@ class WindowsRelay:
         self._source = _winapi.CreateNamedPipe(name, mode, _REJECT_REMOTE_CLIENTS, 1, 0, _SIZE, 0, _winapi.NULL)
         access = _winapi.GENERIC_WRITE | 0x80  # FILE_READ_ATTRIBUTES, for programs that call fstat on their output
         inner = _winapi.CreateFile(name, access, 0, _winapi.NULL, _winapi.OPEN_EXISTING, 0, _winapi.NULL)
-        self.inner = msvcrt.open_osfhandle(inner, 0)
+        self.program_end = msvcrt.open_osfhandle(inner, 0)
 
     def start(self) -> None:
-        os.close(self.inner)
+        os.close(self.program_end)
         self._thread.start()
 
     def stop(self) -> None:
@@ -89,7 +89,7 @@ class WindowsRelay:
         output_filter: OutputFilter | None = None
         for chunk in self._read_chunks():
             if chunk and output_filter is None:
-                output_filter = self._make()
+                output_filter = self._make_filter()
             if output_filter is not None and not self._write(
                 output_filter.feed(chunk) if chunk else output_filter.pause()
             ):
@@ -118,7 +118,7 @@ class WindowsRelay:
                 left -= overlapped.GetOverlappedResult(True)[0]
                 yield overlapped.getbuffer() or b""
             _winapi.PeekNamedPipe(self._source)  # fails if no writer is left
-            self.is_cut = True
+            self.is_truncated = True
         except OSError as error:
             if error.winerror not in PIPE_CLOSED_ERRORS:
                 raise

@@ -51,8 +51,8 @@ class WindowsSupervisor:
         show: ShowText | None = None,
     ) -> None:
         self._program = program
-        self._make = make_filter
-        self._renewal = reload_policy
+        self._make_filter = make_filter
+        self._reload_policy = reload_policy
         self._show = show
         self._relays: list[WindowsRelay] = []
         self._is_interrupted = False
@@ -70,7 +70,11 @@ class WindowsSupervisor:
         try:
             process = self._start()
             job.adopt(int(process._handle))  # type: ignore[attr-defined]
-            status = process.wait() if self._renewal is None else self._wait_until_due(process, job, self._renewal)
+            status = (
+                process.wait()
+                if self._reload_policy is None
+                else self._wait_until_due(process, job, self._reload_policy)
+            )
         finally:
             job.disable_kill_on_close()
             job.close()
@@ -91,7 +95,7 @@ class WindowsSupervisor:
     @property
     def has_cut_output(self) -> bool:
         """Whether a process that outlives the program still had one of its filtered streams."""
-        return any(relay.is_cut for relay in self._relays)
+        return any(relay.is_truncated for relay in self._relays)
 
     def relay_in_background(self) -> None:
         """Do nothing: without fork, no process can stay behind to filter the output of those that remain."""
@@ -101,15 +105,15 @@ class WindowsSupervisor:
 
     def _start(self) -> StartedProcess:
         redirections: dict[int, int] = {}
-        if self._make is not None:
+        if self._make_filter is not None:
             from .relay import STREAM_NAMES
             from .windows_relay import WindowsRelay
             from .windows_streams import group_outputs
 
             for numbers in group_outputs():
-                relay = WindowsRelay(numbers[0], partial(self._make, STREAM_NAMES[numbers]), self._show)
+                relay = WindowsRelay(numbers[0], partial(self._make_filter, STREAM_NAMES[numbers]), self._show)
                 self._relays.append(relay)
-                redirections.update(dict.fromkeys(numbers, relay.inner))
+                redirections.update(dict.fromkeys(numbers, relay.program_end))
         try:
             return start_program(self._program, redirections, flags=SUSPENDED)
         finally:

@@ -37,14 +37,14 @@ class RecordPosition(NamedTuple):
 
     Attributes:
         step: the keys of the next record.
-        before: the code of the last one.
+        last_mac: the code of the last one.
     """
 
     step: RatchetStep
-    before: bytes
+    last_mac: bytes
 
 
-class Damage(NamedTuple):
+class DamagedRange(NamedTuple):
     """A place where the lines are not the records that were written.
 
     Attributes:
@@ -89,15 +89,15 @@ class CheckedSegment(NamedTuple):
     """The result of checking one segment.
 
     Attributes:
-        place: after its last record.
-        whole: the lines that are records.
-        notable: those that are about the log itself, by line, from 1.
+        end_position: after its last record.
+        valid_lines: the lines that are records.
+        log_events: those that are about the log itself, by line, from 1.
     """
 
-    place: RecordPosition
-    whole: Sequence[bytes]
-    damages: list[Damage]
-    notable: dict[int, LogRecord]
+    end_position: RecordPosition
+    valid_lines: Sequence[bytes]
+    damaged_ranges: list[DamagedRange]
+    log_events: dict[int, LogRecord]
 
 
 def check_segment(data: bytes, position: RecordPosition, limit: int) -> CheckedSegment:
@@ -155,7 +155,7 @@ def _check_each(data: bytes, position: RecordPosition, limit: int) -> CheckedSeg
     *lines, rest = data.split(b"\n")
     if rest:  # no line break ends it
         lines.append(rest)
-    damages: list[Damage] = []
+    damages: list[DamagedRange] = []
     records: list[bytes] = []
     line = 0
     while True:
@@ -166,7 +166,7 @@ def _check_each(data: bytes, position: RecordPosition, limit: int) -> CheckedSeg
             return CheckedSegment(position, records, damages, _find_notable(data, lines))
         expected = position.step.number
         line, position = _find_next_valid(lines, end, position, limit)
-        damages.append(Damage(end + 1, line - end, expected, position.step.number - expected))
+        damages.append(DamagedRange(end + 1, line - end, expected, position.step.number - expected))
 
 
 def _find_next_valid(

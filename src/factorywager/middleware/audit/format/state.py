@@ -35,10 +35,10 @@ class LogState(NamedTuple):
     Attributes:
         log: its identity, 16 hexadecimal digits.
         step: the keys of the next record.
-        before: the code of the last one.
+        last_mac: the code of the last one.
         segment: the number of the file that is written.
         size: of that file, in bytes, as the last writer left it.
-        anchored: the number of the next record, when a store last remembered the log's end.
+        anchored_number: the number of the next record, when a store last remembered the log's end.
         anchored_at: when that was, in microseconds since 1970.
         switches: the user's options: `ON`, `REQUIRED`, …
         store: the name of the store that has the log's first seed.
@@ -46,10 +46,10 @@ class LogState(NamedTuple):
 
     log: str
     step: RatchetStep
-    before: bytes
+    last_mac: bytes
     segment: int
     size: int
-    anchored: int
+    anchored_number: int
     anchored_at: int
     switches: int
     store: str

@@ -20,10 +20,10 @@ class MerkleTree:
 
     def __init__(self, size: int = 0, peaks: Sequence[bytes] = ()) -> None:
         self.size = size
-        self.peaks = list(peaks)
+        self.subtree_roots = list(peaks)
 
     def copy(self) -> MerkleTree:
-        return MerkleTree(self.size, self.peaks)
+        return MerkleTree(self.size, self.subtree_roots)
 
     def add(self, leaves: Iterable[bytes]) -> None:
         for leaf in leaves:
@@ -31,16 +31,16 @@ class MerkleTree:
             self.size += 1
             size = self.size
             while size % 2 == 0:  # the new leaf completes a subtree
-                node = sha256(_NODE + self.peaks.pop() + node).digest()
+                node = sha256(_NODE + self.subtree_roots.pop() + node).digest()
                 size //= 2
-            self.peaks.append(node)
+            self.subtree_roots.append(node)
 
     @property
     def root(self) -> bytes:
         """The hash of the whole tree."""
-        if not self.peaks:
+        if not self.subtree_roots:
             return EMPTY
-        *peaks, root = self.peaks
+        *peaks, root = self.subtree_roots
         for peak in reversed(peaks):
             root = sha256(_NODE + peak + root).digest()
         return root

@@ -176,10 +176,10 @@ class Exchange:
 class Subscription:
     """Signals of one kind, in the order in which they arrived, until they are taken."""
 
-    __slots__ = ("_size", "error", "messages", "on_message", "vital", "wanted")
+    __slots__ = ("_size", "accepts", "error", "messages", "on_message", "vital")
 
-    def __init__(self, wanted: Callable[[IncomingMessage], bool], vital: bool) -> None:
-        self.wanted = wanted
+    def __init__(self, accepts: Callable[[IncomingMessage], bool], vital: bool) -> None:
+        self.accepts = accepts
         self.vital = vital
         self.messages: deque[IncomingMessage] = deque()
         self._size = 0  # bytes of all of them
@@ -277,13 +277,13 @@ class Router:
         for serial in exchange.serials:
             self._pending.pop(serial, None)
 
-    def subscribe(self, wanted: Callable[[IncomingMessage], bool], *, vital: bool = True) -> Subscription:
+    def subscribe(self, accepts: Callable[[IncomingMessage], bool], *, vital: bool = True) -> Subscription:
         """Keep the signals of a kind until they are taken.
 
         Args:
             vital: whether the connection ends if there are more than can be kept; else the subscription does.
         """
-        subscription = Subscription(wanted, vital)
+        subscription = Subscription(accepts, vital)
         self._subscriptions.append(subscription)
         return subscription
 
@@ -324,7 +324,7 @@ class Router:
             if message.fields.get(MEMBER) == "NameOwnerChanged" and is_owner_change(message, self._name):
                 self.trust_sender(message.body[2])  # an earlier owner may still answer what it was asked
             for subscription in list(self._subscriptions):
-                if subscription.wanted(message):
+                if subscription.accepts(message):
                     try:
                         subscription._add(message)
                     except PlatformError as error:

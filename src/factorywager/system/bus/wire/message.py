@@ -91,7 +91,7 @@ class ValueReader:
         self._raw = raw
         self._readers = LITTLE_ENDIAN if little_endian else _big_endian()
         self._uint32 = self._readers["u"].unpack_from
-        self._left = MAX_VALUES
+        self._values_left = MAX_VALUES
 
     def read(self, signature: str, at: int, end: int) -> tuple[tuple[Any, ...], int]:
         """The values of these types from ``at`` on, and where they end, at most at ``end``.
@@ -109,8 +109,8 @@ class ValueReader:
         return tuple(values), at
 
     def _value(self, value_type: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
-        self._left -= 1
-        if self._left < 0 or depth > MAX_DEPTH:
+        self._values_left -= 1
+        if self._values_left < 0 or depth > MAX_DEPTH:
             raise ValueError("a message holds too many values")
         code = value_type if isinstance(value_type, str) else value_type[0]
         alignment = ALIGNMENT[code]
