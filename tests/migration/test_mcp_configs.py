@@ -168,14 +168,14 @@ def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     assert plan.job.edit is not None
     (after,) = plan.job.edit.contents.values()
     (server,) = parse_config(after, file).servers
-    assert (server.words[1:3], server.words[server.words.index("--") + 1]) == (["run", "--no-project"], "x")
+    assert (server.argv[1:3], server.argv[server.argv.index("--") + 1]) == (["run", "--no-project"], "x")
     assert (TOKEN.encode() in after, find_tokens(parse_config(after, file))) == (False, [])
     for kept in (b"note", "\ufeff".encode()):
         assert (kept in after) == (kept in raw)
     assert b"\r\n" not in raw or after.count(b"\n") == after.count(b"\r\n")
     note = FileNote(file, file, "toml" if config.is_toml else "json", "s", FileTreatment.REPLACE, "", "", 0, ())
     (restored,) = parse_config(revert_import(note, raw, after, after + b" "), file).servers
-    assert (restored.words, restored.env) == (config.servers[0].words, config.servers[0].env)
+    assert (restored.argv, restored.env) == (config.servers[0].argv, config.servers[0].env)
 
 
 def test_the_reader_ignores_other_and_broken_files(tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from ..model import Secret
 from ..project import value_files
 from ..project.migrated import notes
 from ..project.migrated.journals import BATCH_NAME, MOVED_NAME
-from ..project.migrated.notes import EntryNote, FileNote
+from ..project.migrated.notes import EntryRecord, FileNote
 from ..system.files.exchange import Permissions
 from ..system.files.reading import stat_file
 from . import drafts
@@ -45,7 +45,7 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[s
     return attachments | {
         BATCH_NAME: plan.edit.batch.encode(),
         _VALUES: b"".join([sizes, b"\n", *values.values()]),  # not escaped, so that `purge` finds them
-        **{notes.edited_name(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
+        **{notes.get_edited_file_key(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
     }
 
 
@@ -88,11 +88,11 @@ def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -
         accesses: the files' permissions, by path.
     """
     sources = {id(step.source): step.source for step in plan.steps}
-    entries: dict[int, list[EntryNote]] = {each: [] for each in sources}
+    entries: dict[int, list[EntryRecord]] = {each: [] for each in sources}
     for step in plan.steps:
         if step.moves:
             expires = None if step.expires is None else step.expires.isoformat()
-            note = EntryNote(step.found.key, step.name, step.state, step.fingerprint, expires)
+            note = EntryRecord(step.found.key, step.name, step.state, step.fingerprint, expires)
             entries[id(step.source)].append(note)
     after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}
     fingerprints = plan.fingerprints

@@ -41,10 +41,10 @@ def clean_up_drafts(
             is_pending: bool = yield Work(partial(new.is_pending, after), context.operations.terms().deadline)
             if is_pending:
                 journal = yield from writer.update_item(journal, number, file._replace(begun=False))
-        yield context.work(partial(new.recover, before, after))
-        yield context.work(partial(old.recover, after, before))
+        yield context.make_work_request(partial(new.recover, before, after))
+        yield context.make_work_request(partial(old.recover, after, before))
     for side_file in (yield from notes.read_side_files(writer.records, journal)):
-        yield context.work(side_file.remove_draft)
+        yield context.make_work_request(side_file.remove_draft)
     return journal
 
 

@@ -39,11 +39,11 @@ class MigrationJob(NamedTuple):
     Attributes:
         service: the destination service.
         force: overwrite entries that hold another value.
-        proposed: another service, for the hint of a conflict; see `ProjectServices.other_than`.
+        alternative_service: another service, for the hint of a conflict; see `ProjectServices.other_than`.
         provider: the store that references name; ``None`` if it is the one in use without being named.
         declared: the variables that the manifest declares; see `MigrationPlan.declared`.
         beside: files that the migration also writes.
-        follow: whether a reference counts as the value that it stands for.
+        follows_references: whether a reference counts as the value that it stands for.
         advice: the hint of a conflict, if the service is this project's own.
         edit: the files' new contents, if the caller computes them; the treatment is `FileTreatment.REPLACE` then.
     """
@@ -52,11 +52,11 @@ class MigrationJob(NamedTuple):
     chosen: Sequence[ChosenValue]
     treatment: FileTreatment = FileTreatment.KEEP
     force: bool = False
-    proposed: str | None = None
+    alternative_service: str | None = None
     provider: str | None = None
     declared: frozenset[str] = frozenset()
     beside: Sequence[ManifestChange] = ()
-    follow: bool = False
+    follows_references: bool = False
     advice: str | None = None
     edit: PrecomputedEdit | None = None
 
@@ -69,7 +69,7 @@ class Migrator:
 
     Args:
         operations: the store.
-        open_store: opens the store of this name once more, for reading back; see `MigrationContext.fresh`.
+        open_store: opens the store of this name once more, for reading back; see `MigrationContext.read_back`.
         now: seconds since 1970.
         recorded: whether to keep records for resuming and undoing.  A store that is not `Lasting` never does.
     """
@@ -81,7 +81,7 @@ class Migrator:
         self._open_store = open_store
         self._now = now
         self._recorded = recorded
-        self._fresh: Operations | None = None
+        self._read_back: Operations | None = None
         self._records: JournalReader[FileNote] | None = None
         self._writer: JournalWriter[FileNote] | None = None
         self._journals: dict[str, Journal[FileNote]] | None = None  # by identity
@@ -129,7 +129,7 @@ class Migrator:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
-            plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice
+            plan, self._operations.name, force=job.force, alternative_service=job.alternative_service, advice=job.advice
         )
         self._find_superseded((yield from self.list_journals()), plan)
         yield from transaction.check_plan(self._make_context(ignore_progress, job_progress), plan)
@@ -201,7 +201,7 @@ class Migrator:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
-            plan, self._operations.name, force=job.force, proposed=job.proposed, advice=job.advice
+            plan, self._operations.name, force=job.force, alternative_service=job.alternative_service, advice=job.advice
         )
         if not plan.changes_something:
             return
@@ -238,7 +238,7 @@ class Migrator:
         selector: MigrationSelector = ANY_MIGRATION,
         *,
         force: bool = False,
-        spare_shared: bool = True,
+        keep_shared: bool = True,
         progress: OnProgress = ignore_progress,
     ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
         """Undo the latest of these migrations; returns its journal and the outcome for each file and entry.
@@ -252,7 +252,7 @@ class Migrator:
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
         return journal, (
-            yield from undo(context, self._writer, journal, journals, force=force, spare_shared=spare_shared)
+            yield from undo(context, self._writer, journal, journals, force=force, keep_shared=keep_shared)
         )
 
     def forget(
@@ -293,8 +293,8 @@ class Migrator:
 
     def close(self) -> None:
         """Let other processes migrate."""
-        if self._fresh is not None and self._fresh is not self._operations:
-            self._fresh.close()
+        if self._read_back is not None and self._read_back is not self._operations:
+            self._read_back.close()
         if self._records is not None:
             self._records.close()
         if self._writer is not None:
@@ -305,13 +305,13 @@ class Migrator:
 
     def _open_records(self) -> Flow[JournalReader[FileNote] | None]:
         """Open the records of the selected store; ``None`` if none are kept."""
-        if self._fresh is None:
+        if self._read_back is None:
             store = yield from self._operations.serving(self._operations.terms())
             if self._recorded and isinstance(store, Lasting) and store.lasting:
                 self._records = JournalReader.of(self._operations, notes.MIGRATIONS)
-                self._fresh = self._open_store(store.name)
+                self._read_back = self._open_store(store.name)
             else:
-                self._fresh = self._operations
+                self._read_back = self._operations
         return self._records
 
     def _read_fingerprints(self) -> Flow[Fingerprints]:
@@ -335,7 +335,7 @@ class Migrator:
             fingerprints,
             job.provider,
             declared=job.declared,
-            follow=job.follow,
+            follows_references=job.follows_references,
             edit=job.edit,
         )
         return plan._replace(beside=job.beside)
@@ -396,8 +396,8 @@ class Migrator:
         )
 
     def _make_context(self, progress: OnProgress, job_progress: MigrationProgress) -> MigrationContext:
-        assert self._fresh is not None  # `acquire_lock` came first
-        return MigrationContext(self._operations, self._fresh, self._now, progress, job_progress)
+        assert self._read_back is not None  # `acquire_lock` came first
+        return MigrationContext(self._operations, self._read_back, self._now, progress, job_progress)
 
 
 def _take_over(

@@ -80,13 +80,13 @@ class PrecomputedEdit(NamedTuple):
         batch: the same for all migrations of one `fw import`.
         contents: the new bytes, by `ValueFile.path`; a file may be absent or unchanged.
         replaces: entries that may be overwritten without force.
-        relinked: by path and variable, the lines that change although their value is stored already, wherever that is.
+        relinked_lines: the path and variable of each line that changes although its value is stored already.
     """
 
     batch: str
     contents: Mapping[str, bytes]
     replaces: frozenset[str] = frozenset()
-    relinked: frozenset[tuple[str | None, str]] = frozenset()
+    relinked_lines: frozenset[tuple[str | None, str]] = frozenset()
 
 
 class MigrationPlan(NamedTuple):
@@ -160,20 +160,20 @@ def make_plan(
     provider: str | None = None,
     *,
     declared: frozenset[str] = frozenset(),
-    follow: bool = False,
+    follows_references: bool = False,
     edit: PrecomputedEdit | None = None,
 ) -> Flow[MigrationPlan]:
     """Compare the values with the store's entries, and plan a step for each.
 
     Args:
-        follow: whether a reference counts as the value that it stands for.
+        follows_references: whether a reference counts as the value that it stands for.
 
     Raises:
         CorruptError: a value is not text.
         ArgumentValueError: a value cannot be taken out of its source.
         ConflictError: without the values, something else in the file would change.
     """
-    relinked = frozenset() if edit is None else edit.relinked
+    relinked = frozenset() if edit is None else edit.relinked_lines
     names = dict.fromkeys(
         chosen_value.name
         for chosen_value in chosen
@@ -195,7 +195,7 @@ def make_plan(
         value = (
             _encode_value(chosen_value.found)
             if edit
-            else (yield from read_value_to_store(operations, chosen_value.found, follow=follow))
+            else (yield from read_value_to_store(operations, chosen_value.found, follows_references=follows_references))
         )
         step = _build_step(chosen_value, value, stored.get(chosen_value.name), fingerprints)
         steps.append(step._replace(is_protected=chosen_value.name in protected, is_lost=chosen_value.name in lost))
@@ -219,7 +219,7 @@ def build_plan_from_steps(
     return plan._replace(rewrites=_build_rewrites(plan) if edit is None else _list_edited(steps, edit))
 
 
-def read_value_to_store(operations: Operations, found: FoundValue, *, follow: bool) -> Flow[Secret | None]:
+def read_value_to_store(operations: Operations, found: FoundValue, *, follows_references: bool) -> Flow[Secret | None]:
     """The value to store; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
 
     Raises:
@@ -227,7 +227,7 @@ def read_value_to_store(operations: Operations, found: FoundValue, *, follow: bo
     """
     if not is_reference(found.value):
         return _encode_value(found)
-    if follow:
+    if follows_references:
         with suppress(CorruptError):
             ref, provider, field, version = parse(found.value)
             if provider in (None, operations.name) and field is None and version is None:

@@ -71,7 +71,7 @@ def _read_edit(
         return None
     contents = {}
     for number in numbers:
-        edited = yield from notes.read_attachment(writer.records, journal, notes.edited_name(number))
+        edited = yield from notes.read_attachment(writer.records, journal, notes.get_edited_file_key(number))
         if edited is not None:
             contents[journal.items[number].path or ""] = edited
     return PrecomputedEdit(batch, contents)
@@ -107,7 +107,7 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
             raise NotFoundError(f"file not found: {file.given}", hint="run `fw migrate --undo` to undo the migration")
         if before(now):
             if file.after is not None:
-                yield context.work(partial(drafts.check_rewrite, new, now))
+                yield context.make_work_request(partial(drafts.check_rewrite, new, now))
         elif not after(now) and not file.begun:
             raise _build_modified_error(file)
 
@@ -158,7 +158,11 @@ def _list_remaining_steps(
         for note in file.entries:
             if edit_values is None:
                 found = by_key.get(note.key)
-                value = None if found is None else (yield from read_value_to_store(operations, found, follow=True))
+                value = (
+                    None
+                    if found is None
+                    else (yield from read_value_to_store(operations, found, follows_references=True))
+                )
             else:
                 found, value = FoundValue(note.key, edit_values[note.name]), Secret(edit_values[note.name])
             if found is None or value is None or not fingerprints.matches_value(note.hash, value):
@@ -208,7 +212,7 @@ def _require_agreed_overwrite(
     Raises:
         ConflictError: the entry holds a third value.
     """
-    previous = yield from writer.read_saved(journal, notes.former_name(ref.name))
+    previous = yield from writer.read_saved(journal, notes.get_previous_value_key(ref.name))
     if previous is None or previous != current:
         raise operations.error(
             ConflictError,

@@ -53,24 +53,24 @@ def _list_commands(folder: ProjectFolder) -> Iterator[str]:
     for target in ("run", "start", "serve", "server", "run[/_-](?:api|app|dev|local|server)"):
         yield from _list_task_commands(folder, target)
     yield from _list_compiler_commands(folder)
-    if folder.has(*_COMPOSE_FILES):
+    if folder.has_any(*_COMPOSE_FILES):
         yield "docker compose up"
     yield from _list_program_commands(folder)
 
 
 def _list_backend_commands(folder: ProjectFolder) -> Iterator[str]:
-    if folder.has("manage.py"):
+    if folder.has_any("manage.py"):
         yield f"{_find_python_runner(folder)}python manage.py runserver"
-    if folder.has("artisan"):  # without the option, Laravel passes only a few variables on to its server
+    if folder.has_any("artisan"):  # without the option, Laravel passes only a few variables on to its server
         yield "php artisan serve --no-reload"
-    if folder.has("symfony.lock"):
+    if folder.has_any("symfony.lock"):
         yield "symfony serve"
-    if folder.has("bin/dev"):
+    if folder.has_any("bin/dev"):
         yield "bin/dev"
-    if folder.has("bin/rails"):
+    if folder.has_any("bin/rails"):
         yield "bin/rails server"
     yield from _list_fastapi_commands(folder)
-    if folder.has(".flaskenv") or any("Flask(" in folder.read_text(name) for name in _FLASK_FILES):
+    if folder.has_any(".flaskenv") or any("Flask(" in folder.read_text(name) for name in _FLASK_FILES):
         yield f"{_find_python_runner(folder)}flask run"
 
 
@@ -109,26 +109,28 @@ def _list_task_commands(folder: ProjectFolder, target: str) -> Iterator[str]:
 def _list_program_commands(folder: ProjectFolder) -> Iterator[str]:
     """The commands for a project that is started by the name of its main file."""
     for name in ("streamlit_app.py", "main.py", "app.py", "bot.py"):
-        if folder.has(name):
+        if folder.has_any(name):
             program = "streamlit run" if "import streamlit" in folder.read_text(name) else "python"
             yield f"{_find_python_runner(folder)}{program} {name}"
-    yield from (f"node {name}" for name in ("server.js", "app.js") if folder.has(name) and folder.has("package.json"))
+    yield from (
+        f"node {name}" for name in ("server.js", "app.js") if folder.has_any(name) and folder.has_any("package.json")
+    )
 
 
 def _list_compiler_commands(folder: ProjectFolder) -> Iterator[str]:
-    if folder.has("go.mod"):
+    if folder.has_any("go.mod"):
         if _GO_MAIN.search(folder.read_text("main.go")):
             yield "go run ."
         packages = ["cmd", *(f"cmd/{name}" for name in folder.list_names("cmd") if re.fullmatch(r"[\w.-]+", name))]
-        programs = [each for each in packages if folder.has(f"{each}/main.go")]
+        programs = [each for each in packages if folder.has_any(f"{each}/main.go")]
         servers = [each for each in programs if os.path.basename(each) in ("server", "api", "web", "app")]
         if len(programs) == 1 or servers:
             yield f"go run ./{(servers or programs)[0]}"
-    if folder.has("Cargo.toml") and folder.has("src/main.rs"):
+    if folder.has_any("Cargo.toml") and folder.has_any("src/main.rs"):
         yield "cargo run"
-    if folder.has("mvnw") and "spring-boot" in folder.read_text("pom.xml"):
+    if folder.has_any("mvnw") and "spring-boot" in folder.read_text("pom.xml"):
         yield "./mvnw spring-boot:run"
-    if folder.has("gradlew") and "springframework.boot" in "".join(map(folder.read_text, _GRADLE_FILES)):
+    if folder.has_any("gradlew") and "springframework.boot" in "".join(map(folder.read_text, _GRADLE_FILES)):
         yield "./gradlew bootRun"
 
 
@@ -138,14 +140,14 @@ def _find_package_manager(folder: ProjectFolder) -> str:
         if declared in _LOCK_FILES.values():
             return declared
         for name, manager in _LOCK_FILES.items():
-            if each.has(name):
+            if each.has_any(name):
                 return manager
     return "npm"
 
 
 def _find_python_runner(folder: ProjectFolder) -> str:
     """The words that run a command in the project's virtual environment, with a space after them."""
-    tools = (tool for each in _walk_up(folder) for name, tool in _PYTHON_LOCK_FILES.items() if each.has(name))
+    tools = (tool for each in _walk_up(folder) for name, tool in _PYTHON_LOCK_FILES.items() if each.has_any(name))
     return next((f"{tool} run " for tool in tools), "")
 
 

@@ -83,37 +83,37 @@ class MigrationContext(NamedTuple):
 
     Attributes:
         operations: the store that the values go to.
-        fresh: the same store over a connection that nothing was written through.
+        read_back: the same store over a connection that nothing was written through.
         now: seconds since 1970.
         progress: called after each step.
-        completed: filled while the migration proceeds.
+        job_progress: filled while the migration proceeds.
     """
 
     operations: Operations
-    fresh: Operations
+    read_back: Operations
     now: int
     progress: OnProgress
-    completed: MigrationProgress
+    job_progress: MigrationProgress
 
-    def work(self, function: Callable[[], None]) -> Work[None]:
+    def make_work_request(self, function: Callable[[], None]) -> Work[None]:
         """A request to run a function that works on files."""
         return Work(function, self.operations.terms().deadline)
 
 
 def check_conflicts(
-    plan: MigrationPlan, store: str, *, force: bool, proposed: str | None = None, advice: str | None = None
+    plan: MigrationPlan, store: str, *, force: bool, alternative_service: str | None = None, advice: str | None = None
 ) -> None:
     """Reject a plan that would overwrite an entry, unless the user has agreed.
 
     Args:
-        proposed: a service that is this project's own, for the hint.
+        alternative_service: a service that is this project's own, for the hint.
         advice: the hint, if the plan's service is the project's own.
 
     Raises:
         ConflictError: an entry holds another value and ``force`` is false.
     """
     if plan.conflicts and not force:
-        suggested_service = None if proposed == plan.service else proposed or "NAME"
+        suggested_service = None if alternative_service == plan.service else alternative_service or "NAME"
         service_hint = (
             ""
             if suggested_service is None
@@ -186,9 +186,11 @@ def check_plan(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """
     yield from require_unchanged(context, plan)
     for rewrite in plan.rewrites:
-        yield context.work(partial(drafts.check_rewrite, drafts.make_draft(rewrite.path, "", 0, "new"), rewrite.after))
+        yield context.make_work_request(
+            partial(drafts.check_rewrite, drafts.make_draft(rewrite.path, "", 0, "new"), rewrite.after)
+        )
     for file in plan.beside:
-        yield context.work(partial(file.write, dry_run=True))
+        yield context.make_work_request(partial(file.write, dry_run=True))
 
 
 def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
@@ -204,10 +206,10 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     for batch in (yield from _group_writes(context.operations, writes)):
         yield from _write(context, plan.service, batch)
         for step in batch:
-            context.completed.stored.add(step.name)
-            context.progress(Progress(MigrationPhase.STORING, len(context.completed.stored), len(writes)))
+            context.job_progress.stored.add(step.name)
+            context.progress(Progress(MigrationPhase.STORING, len(context.job_progress.stored), len(writes)))
     moves = plan.moves
-    stored = yield from context.fresh.stored().get_many(plan.service, list(moves))
+    stored = yield from context.read_back.stored().get_many(plan.service, list(moves))
     try:
         wrong = []
         for name, step in moves.items():
@@ -231,7 +233,7 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
 def write_side_files(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Write the files beside those that lose their values, which programs need from then on."""
     for file in plan.last_beside:
-        yield context.work(file.write)
+        yield context.make_work_request(file.write)
 
 
 def require_unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
@@ -249,7 +251,7 @@ def require_unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[No
                     hint="run the same command again to migrate the file's current contents",
                 )
 
-    yield context.work(compare)
+    yield context.make_work_request(compare)
 
 
 # --- the steps ----------------------------------------------------------------------------------
@@ -259,19 +261,19 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
     operations = context.operations
     yield from require_unchanged(context, plan)
     for file in plan.last_beside:
-        yield context.work(partial(file.write, dry_run=True))
+        yield context.make_work_request(partial(file.write, dry_run=True))
     permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
     files = build_file_notes(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
     attachments = {
-        notes.original_name(number): Secret(raw[file.path])
+        notes.get_original_file_key(number): Secret(raw[file.path])
         for number, file in enumerate(files)
         if file.path is not None
     }
     attachments |= {name: Secret(raw) for name, raw in encode_attachments(plan, files).items()}
     if plan.overwrites:
         previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
-        attachments |= {notes.former_name(name): value for name, value in previous_values.items()}
+        attachments |= {notes.get_previous_value_key(name): value for name, value in previous_values.items()}
     protected = _choose_owners(plan, attachments)
     if not notes.names_imply_folder(files) and (folder := get_real_cwd()):
         attachments[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
@@ -291,7 +293,7 @@ def _choose_owners(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> di
     refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
     if not refs:
         return {}
-    refs_by_attachment = {notes.former_name(ref.name): ref for ref in refs}
+    refs_by_attachment = {notes.get_previous_value_key(ref.name): ref for ref in refs}
     return {name: refs_by_attachment.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
 
 
@@ -305,7 +307,7 @@ def write_drafts(context: MigrationContext, journal: Journal[FileNote], changes:
 
     try:
         for number, (rewrite, draft) in enumerate(zip(changes, file_drafts, strict=True), 1):
-            yield context.work(partial(write, rewrite, draft))
+            yield context.make_work_request(partial(write, rewrite, draft))
             context.progress(Progress(MigrationPhase.DRAFTING, number, len(file_drafts)))
     except BaseException:
         for draft in file_drafts:
@@ -329,12 +331,12 @@ def finish(
             journal = yield from writer.update_item(journal, number, journal.items[number]._replace(begun=True))
             begun += 1
             try:
-                yield context.work(partial(draft.swap, rewrite.source.raw))
+                yield context.make_work_request(partial(draft.swap, rewrite.source.raw))
             except ConflictError:
                 with suppress(StoreError):  # it is as the other program left it
                     yield from writer.update_item(journal, number, journal.items[number]._replace(begun=False))
                 raise
-            context.completed.changed.add(rewrite.path)
+            context.job_progress.changed.add(rewrite.path)
             context.progress(Progress(MigrationPhase.CHANGING, begun, len(file_drafts)))
     except BaseException:
         for draft in file_drafts[begun:]:
@@ -395,7 +397,7 @@ def _create_together(context: MigrationContext, service: str, batch: Sequence[Mi
         try:
             yield from operations.set_many(service, values)  # `store_values` reads all of them back together
         except StoreError as error:
-            context.completed.stored.update(error.stored)
+            context.job_progress.stored.update(error.stored)
             raise
     return existing
 

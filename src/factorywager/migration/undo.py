@@ -59,11 +59,11 @@ class _FileToRestore(NamedTuple):
 class _RestorePlan(NamedTuple):
     """The files to restore, and the entries that hold the only copy of a value from a file that stays as it is."""
 
-    returns: list[_FileToRestore]
+    files_to_restore: list[_FileToRestore]
     only_copies: set[str]
 
     def list_undone_items(self) -> list[UndoneItem]:
-        return [UndoneItem("file", _show_file(target), "restored") for target in self.returns]
+        return [UndoneItem("file", _show_file(target), "restored") for target in self.files_to_restore]
 
 
 def _show_file(target: _FileToRestore) -> str:
@@ -79,14 +79,14 @@ def undo(
     journals: Sequence[Journal[FileNote]],
     *,
     force: bool,
-    spare_shared: bool = True,
+    keep_shared: bool = True,
 ) -> Flow[list[UndoneItem]]:
     """Restore the files, and undo the entries that the migration wrote if they still hold its values.
 
     Args:
         journals: all journals.
         force: restore files over changes that were made after the migration changed them.
-        spare_shared: keep the entries that another worktree may use; none can use those of an import that has failed.
+        keep_shared: keep the entries that another worktree may use; none can use those of an import that has failed.
 
     Raises:
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
@@ -97,20 +97,20 @@ def undo(
         context, writer.records, writer.fingerprints, journal, DryRunState(), force=force
     )
     yield from save_move(writer, journal)
-    for one in restore_plan.returns:
+    for one in restore_plan.files_to_restore:
         if one.merged is not None:
             journal = yield from _record_merge(writer, journal, one, one.merged)
     journal = yield from writer.set_stage(journal, Stage.UNDOING)
     context.progress(Progress(MigrationPhase.UNDOING, 1, 1))
-    for number, one in enumerate(restore_plan.returns, 1):
+    for number, one in enumerate(restore_plan.files_to_restore, 1):
         yield from _restore(context, writer, journal, one)
-        context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.returns)))
+        context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.files_to_restore)))
     manifest_items = yield from undo_manifests(context, writer.records, journal, journals, writer)
     verdicts = yield from decide_verdicts(
         context, writer.records, writer.fingerprints, journal, journals, restore_plan.only_copies
     )
-    if spare_shared:
-        verdicts = yield from _spare_shared(context, writer.records, journal, verdicts)
+    if keep_shared:
+        verdicts = yield from _keep_shared(context, writer.records, journal, verdicts)
     yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
@@ -134,12 +134,12 @@ def dry_run_undo(
     verdicts = yield from decide_verdicts(
         context, records, fingerprints, journal, journals, restore_plan.only_copies, dry_run_state
     )
-    verdicts = yield from _spare_shared(context, records, journal, verdicts)
+    verdicts = yield from _keep_shared(context, records, journal, verdicts)
     yield from dry_run_state.add_verdicts(records, journal, verdicts)
     return [*restore_plan.list_undone_items(), *manifest_items, *(verdict.item for verdict in verdicts)]
 
 
-def _spare_shared(
+def _keep_shared(
     context: MigrationContext,
     records: JournalReader[FileNote],
     journal: Journal[FileNote],
@@ -185,8 +185,8 @@ def _plan_restores(
         if target.is_changed:
             raw = yield from _merge_file(records, fingerprints, journal, target, raw)
             target = target._replace(merged=raw)
-        yield context.work(partial(_check_restorable, journal, target, raw))
-        restore_plan.returns.append(target)
+        yield context.make_work_request(partial(_check_restorable, journal, target, raw))
+        restore_plan.files_to_restore.append(target)
         dry_run_state.files[target.path] = raw
     return restore_plan
 
@@ -245,7 +245,7 @@ def _read_backup(
         NotFoundError: no copy was kept.
     """
     raw: bytes | None = None
-    for name in (notes.merged_name(number), notes.original_name(number)):
+    for name in (notes.get_merged_file_key(number), notes.get_original_file_key(number)):
         backup = yield from records.read_saved(journal, name)
         if backup is not None:
             with backup.lease() as view:
@@ -267,7 +267,7 @@ def _record_merge(
     """
     fingerprints = writer.fingerprints
     backup = Secret(merged)
-    yield from writer.save_value(journal, notes.merged_name(target.number), backup)
+    yield from writer.save_value(journal, notes.get_merged_file_key(target.number), backup)
     backup.wipe()
     file = target.file._replace(
         before=fingerprints.of("file", merged), after=fingerprints.of("file", target.now or b"")
@@ -290,9 +290,9 @@ def _merge_file(
     from .merging import merge_original_lines
     from .merging_edits import revert_edit
 
-    edited = yield from notes.read_attachment(records, journal, notes.edited_name(target.number))
+    edited = yield from notes.read_attachment(records, journal, notes.get_edited_file_key(target.number))
     if edited is not None:
-        original = yield from notes.read_attachment(records, journal, notes.original_name(target.number))
+        original = yield from notes.read_attachment(records, journal, notes.get_original_file_key(target.number))
         if target.file.is_mcp_config:
             from .mcp.undoing import revert_import
 
@@ -374,4 +374,4 @@ def _restore(
             draft.write(raw, within=target.file.access)
             draft.swap(target.now)
 
-    yield context.work(work)
+    yield context.make_work_request(work)

@@ -10,7 +10,7 @@ from ..flow import Flow
 from ..flow.progress import Progress
 from ..model import Ref, Secret
 from ..project.migrated import notes
-from ..project.migrated.notes import EntryNote, FileNote
+from ..project.migrated.notes import EntryRecord, FileNote
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.reader import JournalReader
@@ -78,13 +78,13 @@ class _EntryClaim(NamedTuple):
 
     Attributes:
         number: of the file whose value went there.
-        refers: whether that file refers to the entry since.
+        is_referenced: whether that file refers to the entry since.
     """
 
     journal: Journal[FileNote]
     number: int
-    note: EntryNote
-    refers: bool
+    note: EntryRecord
+    is_referenced: bool
 
 
 class EntryVerdict(NamedTuple):
@@ -92,14 +92,13 @@ class EntryVerdict(NamedTuple):
 
     Attributes:
         outcome, reason, needed_by: as in `UndoneItem`.
-        heirs: other migrations' claims that take over the entry's previous value, so that undoing them restores it:
-            their
-            files rely on the value of this migration, or they have overwritten it.
+        successors: other migrations' claims that take over the entry's previous value, so that undoing them
+            restores it. Their files rely on the value of this migration, or they have overwritten it.
     """
 
     name: str
     outcome: Literal["restored", "removed", "kept", "untouched"]
-    heirs: Sequence[_EntryClaim] = ()
+    successors: Sequence[_EntryClaim] = ()
     reason: _Reason | None = None
     needed_by: str | None = None
 
@@ -108,7 +107,7 @@ class EntryVerdict(NamedTuple):
         return UndoneItem("entry", self.name, self.outcome, self.reason, self.needed_by)
 
 
-def index_entries(journal: Journal[FileNote]) -> dict[str, EntryNote]:
+def index_entries(journal: Journal[FileNote]) -> dict[str, EntryRecord]:
     """The entries of a migration, by name."""
     return {note.name: note for file in journal.items for note in file.entries}
 
@@ -151,31 +150,31 @@ def decide_verdicts(
         if note.state == "unchanged" or name in only_copies:
             verdicts.append(EntryVerdict(name, "untouched", reason="changed" if is_changed else None))
             continue
-        referring = [claim for claim in claims.get(name, ()) if claim.refers]
+        referring = [claim for claim in claims.get(name, ()) if claim.is_referenced]
         relying = [claim for claim in referring if _is_same(fingerprints, claim.note, note, current)]
         # a migration that wrote the entry itself has a previous value of its own
-        heirs = (
+        successors = (
             [claim for claim in relying if claim.note.state == "unchanged"] if relying else overwriting.get(name, [])
         )
         if current is None:
-            is_lost = name in previous_values and not heirs
-            verdicts.append(EntryVerdict(name, "restored" if is_lost else "untouched", heirs))
+            is_lost = name in previous_values and not successors
+            verdicts.append(EntryVerdict(name, "restored" if is_lost else "untouched", successors))
         elif is_changed:
             # an interrupted migration may never have overwritten it, or its undoing has restored it already
             verdicts.append(
-                EntryVerdict(name, "kept", heirs, None if previous_values.get(name) == current else "changed")
+                EntryVerdict(name, "kept", successors, None if previous_values.get(name) == current else "changed")
             )
         elif relying or (referring and name not in previous_values):
             user = (relying or referring)[0]
-            verdicts.append(EntryVerdict(name, "kept", heirs, "needed", user.journal.items[user.number].path))
+            verdicts.append(EntryVerdict(name, "kept", successors, "needed", user.journal.items[user.number].path))
         else:
-            verdicts.append(EntryVerdict(name, "restored" if name in previous_values else "removed", heirs))
+            verdicts.append(EntryVerdict(name, "restored" if name in previous_values else "removed", successors))
     for secret in (*stored.values(), *previous_values.values()):
         secret.wipe()
     return verdicts
 
 
-def _is_same(fingerprints: Fingerprints, first: EntryNote, second: EntryNote, current: Secret | None) -> bool:
+def _is_same(fingerprints: Fingerprints, first: EntryRecord, second: EntryRecord, current: Secret | None) -> bool:
     """Whether two migrations had the same value; under keys of their own, the entry's current value shows it."""
     if first.hash == second.hash:
         return True
@@ -195,9 +194,9 @@ def undo_entries(
     """Remove or restore the entries as these verdicts say."""
     service, entries = journal.items[0].service, index_entries(journal)
     previous_values = yield from _read_previous_values(writer.records, journal, entries)
-    inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryNote]]] = {}  # by the heir's file
+    inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryRecord]]] = {}  # by the heir's file
     for verdict in verdicts:
-        for heir in verdict.heirs:
+        for heir in verdict.successors:
             _, inherited_entries = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
             inherited_entries[verdict.name] = entries[verdict.name]
     for heir, inherited_entries in inherited.values():
@@ -279,10 +278,10 @@ def _find_overwriting_claims(
 
 
 def _read_previous_values(
-    records: JournalReader[FileNote], journal: Journal[FileNote], entries: Mapping[str, EntryNote]
+    records: JournalReader[FileNote], journal: Journal[FileNote], entries: Mapping[str, EntryRecord]
 ) -> Flow[dict[str, Secret]]:
     """The values that the entries had before the migration overwrote them."""
-    names = {notes.former_name(name): name for name, note in entries.items() if note.state == "conflict"}
+    names = {notes.get_previous_value_key(name): name for name, note in entries.items() if note.state == "conflict"}
     if not names:
         return {}
     found = yield from records.read_saved_many(journal, list(names))
@@ -292,12 +291,12 @@ def _read_previous_values(
 def _hand_over_entries(
     writer: JournalWriter[FileNote],
     heir: _EntryClaim,
-    inherited_entries: Mapping[str, EntryNote],
+    inherited_entries: Mapping[str, EntryRecord],
     previous_values: Mapping[str, Secret],
 ) -> Flow[None]:
     """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
     for name in inherited_entries.keys() & previous_values.keys():
-        yield from writer.save_value(heir.journal, notes.former_name(name), previous_values[name])
+        yield from writer.save_value(heir.journal, notes.get_previous_value_key(name), previous_values[name])
     file = heir.journal.items[heir.number]
     entries = tuple(
         note._replace(

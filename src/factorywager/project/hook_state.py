@@ -118,7 +118,7 @@ class HookState(NamedTuple):
         """The variables that still hold the loaded values."""
         return [name for name, each in self.hashes.items() if hash_value(environment.get(name, ""), key) == each]
 
-    def former(self, key: bytes) -> dict[str, str]:
+    def decrypt_former_values(self, key: bytes) -> dict[str, str]:
         """The former values of the variables; none if they were encrypted with a different key."""
         if not self.sealed:
             return {}
@@ -144,7 +144,7 @@ class HookState(NamedTuple):
 
 
 def encrypt_former_values(values: Mapping[str, str], key: bytes) -> str:
-    """The values, encrypted for `HookState.former`."""
+    """The values, encrypted for `HookState.decrypt_former_values`."""
     if not values:
         return ""
     nonce = os.urandom(_NONCE_BYTES)

@@ -128,7 +128,7 @@ class InheritedEnvironment:
         state, key = HookState.read(self.own[HOOK_STATE]), find_key()
         if key is None:
             return set()
-        former = state.former(key)
+        former = state.decrypt_former_values(key)
         loaded = {
             name.upper() if os.name == "nt" else name: name for name in state.list_still_set(self._environment, key)
         }

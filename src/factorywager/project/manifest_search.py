@@ -22,7 +22,7 @@ from ..system.files.reading import read_owned
 from ..system.repositories import find_worktree_root, list_search_path
 from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
 from .manifest.merging import LayerRole, ManifestLayer
-from .manifest.problem import FilePlace, ManifestProblem
+from .manifest.problem import FilePosition, ManifestProblem
 from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
 
 if TYPE_CHECKING:
@@ -40,13 +40,13 @@ class FoundManifests(NamedTuple):
         root: the directory that the search stopped at.
         layers: the manifests, weakest first.
         problems: the mistakes in files that cannot be parsed or extended.
-        considered: every path that was looked at, whether there was a file or not.
+        checked_paths: every path that was looked at, whether there was a file or not.
     """
 
     root: str
     layers: Sequence[ManifestLayer]
     problems: Sequence[ManifestProblem]
-    considered: Sequence[str]
+    checked_paths: Sequence[str]
 
 
 class ManifestSearch:
@@ -68,7 +68,7 @@ class ManifestSearch:
 
     def __init__(self, start: str, environment: Mapping[str, str]) -> None:
         self._start = start
-        self.considered: list[str] = []
+        self.checked_paths: list[str] = []
         self.problems: list[ManifestProblem] = []
         self._extending: list[str] = []
         self._extended: set[str] = set()
@@ -101,7 +101,7 @@ class ManifestSearch:
         """Every layer, with those of these profiles."""
         self._extended.clear()
         return FoundManifests(
-            self.root, self._list_layers(profiles), self.problems, list(dict.fromkeys(self.considered))
+            self.root, self._list_layers(profiles), self.problems, list(dict.fromkeys(self.checked_paths))
         )
 
     def _list_layers(self, profiles: Sequence[str]) -> list[ManifestLayer]:
@@ -210,7 +210,7 @@ class ManifestSearch:
 
     def _read(self, path: str, *, in_checkout: bool = True) -> ValueTree | None:
         if path not in self._trees:
-            self.considered.append(path)
+            self.checked_paths.append(path)
             raw = read_owned(path, MAX_MANIFEST_BYTES + 1, _FAILURES, found_from=self._start if in_checkout else None)
             display_name = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
@@ -222,7 +222,7 @@ class ManifestSearch:
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):
                     self.problems.append(tree)
                 tree = (
-                    ValueTree(display_name, {}, {(): FilePlace(display_name)})
+                    ValueTree(display_name, {}, {(): FilePosition(display_name)})
                     if os.path.basename(path) != PYPROJECT
                     else None
                 )

@@ -155,7 +155,7 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
         "profiles": list(known),
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
-        "files": {path: _stat_file(path) for path in found.considered},
+        "files": {path: _stat_file(path) for path in found.checked_paths},
         "depends_on": {path: _stat_file(path) for path in search.depends_on},
         "branch": "" if search.branch is None else search.branch.name,
         "manifest": manifest.document,

@@ -40,7 +40,7 @@ def read_rotation_statuses(
     .. versionadded:: 1.4
     """
     states = yield from _find_in_progress(operations)
-    dates = {} if resolver is None else due_dates(infos, resolver)
+    dates = {} if resolver is None else find_entry_due_dates(infos, resolver)
     return {
         ref: RotationStatus(states.get(ref), dates[ref].at if ref in dates else None)
         for ref in states.keys() | dates.keys()
@@ -59,7 +59,7 @@ def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
     return {ref: state for each in journals if each.unfinished for ref, state in kind.states(each).items()}
 
 
-def due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
+def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
     """The date that the manifest sets for each of these entries.
 
     .. versionadded:: 1.4

@@ -158,7 +158,7 @@ def resolve_declared(
     return DeclaredValues(
         _encode(delivery.variables),
         files,
-        secret | _encode(delivery.name_secrets(taken=outcomes)),
+        secret | _encode(delivery.list_secrets_to_mask(taken=outcomes)),
         [*hidden, *map(encode_name, delivery.unset)],
         {*known, *map(encode_name, delivery.known)},
         {encode_name(name): values[encode_name(name)] for name in texts if name not in resolver.dotenv.by_name},

@@ -20,7 +20,7 @@ def execute_plan(plan: RunPlan, resources: RunResources) -> int:
     has_work_left = resources.may_replan or resources.value_files is not None or resources.request.contain or plan.masks
     replaces_process = not (sys.platform == "win32" or has_work_left)
     try:
-        program = resources.make_program(plan.given, becomes_it=replaces_process)
+        program = resources.make_program(plan.given, will_exec=replaces_process)
         if not resources.may_replan:
             session.close()
         if replaces_process:

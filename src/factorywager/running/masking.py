@@ -48,7 +48,7 @@ class OutputMasking:
         self._maskers: list[tuple[str, Masker]] = []
 
     @property
-    def too_short(self) -> list[str]:
+    def unmaskable_names(self) -> list[str]:
         """The names whose values are too short to mask: they could occur in any text by chance."""
         return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
 

@@ -147,7 +147,7 @@ class RunResources:
         def replan() -> CommandInput:
             command_input = self._plan(self).given
             if mode == "signal":
-                self.make_program(command_input, becomes_it=False)  # renews the files
+                self.make_program(command_input, will_exec=False)  # renews the files
             return command_input
 
         self.watch = RunWatch(
@@ -188,7 +188,7 @@ class RunResources:
             os.environ, lambda reason: self._confirm_disk(", ".join(variables), reason)
         )
 
-    def make_program(self, command_input: CommandInput, *, becomes_it: bool = False) -> Program:
+    def make_program(self, command_input: CommandInput, *, will_exec: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""
         paths = self._write_files(command_input.files)
         environment = {**command_input.prepared.environment, **paths}
@@ -199,7 +199,7 @@ class RunResources:
             from .npm_credentials import serve_global_npmrc
 
             self.npm_files = serve_global_npmrc(
-                command_input.argv[0], environment, command_input.of_npm, self.npm_files, inherited=becomes_it
+                command_input.argv[0], environment, command_input.of_npm, self.npm_files, inherited=will_exec
             )
         environment = respell_names(environment, command_input.prepared.spellings)
         program = Program([os.fsencode(word) for word in command_input.argv], environment)

@@ -88,8 +88,8 @@ class SupervisedCommand:
         from .masking import OutputMasking
 
         masking = OutputMasking(prepared, self._options.mask_with)
-        if masking.too_short:
-            self._output.warning(f"too short to mask: {', '.join(masking.too_short)}")
+        if masking.unmaskable_names:
+            self._output.warning(f"too short to mask: {', '.join(masking.unmaskable_names)}")
         if masking.advice is not None:
             self._output.note(masking.advice)
         return masking

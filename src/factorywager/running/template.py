@@ -22,12 +22,12 @@ class TemplateSlot(NamedTuple):
     """One ``{{ … }}`` expression in a template.
 
     Attributes:
-        wanted: a variable's name, or a reference.
+        target: a variable's name, or a reference.
         filters: what the value passes, in order.
         line, column: where it stands, counted from 1.
     """
 
-    wanted: str
+    target: str
     filters: tuple[str, ...]
     line: int
     column: int
@@ -81,5 +81,5 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
 def render_template(parts: list[str | TemplateSlot], values: Mapping[str, str]) -> str:
     """Return the template with each slot replaced by the value of its name or reference."""
     return "".join(
-        part if isinstance(part, str) else apply_filters(values[part.wanted], part.filters) for part in parts
+        part if isinstance(part, str) else apply_filters(values[part.target], part.filters) for part in parts
     )

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.migration.importing.value_syntax import parse_written_value, reads_line
+from factorywager.migration.importing.value_syntax import is_plain_assignment, parse_written_value
 from factorywager.project.dotenv.loaders import LOADERS, escape_for_loaders
 from harness.loaders import PROBES
 
@@ -90,7 +90,8 @@ def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> Non
     claims = {
         (start, written, rest): value
         for start, written, rest in shapes
-        if reads_line(loader, start.format("V"), rest) and (value := parse_written_value(loader, written)) is not None
+        if is_plain_assignment(loader, start.format("V"), rest)
+        and (value := parse_written_value(loader, written)) is not None
     }
     assert len(claims) > COUNT / 10
     lines = {f"V{at}": shape for at, shape in enumerate(claims)}

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.project.needs.env_reads.compose import uses
+from factorywager.project.needs.env_reads.compose import find_reads
 from factorywager.project.needs.usage import find_reads_in_file
 from formats.compose import INSTALL, PROGRAM
 from harness.command_line import CommandLine
@@ -89,7 +89,7 @@ _OTHERS = [
 def test_what_compose_takes_from_its_environment_is_found(tmp_path: Path) -> None:
     if not PROGRAM.exists():
         pytest.skip(f"needs docker compose: run `{INSTALL}`")
-    found = {use.name: use.line for use in uses(_FILE)}
+    found = {use.name: use.line for use in find_reads(_FILE)}
     (tmp_path / "compose.yaml").write_text(_FILE)
     given = {name: f"from-{name.lower()}-" for name in [*found, *_OTHERS]}
     done = subprocess.run(
@@ -200,12 +200,12 @@ def test_yaml_that_compose_rejects_is_rejected(tmp_path: Path, case: str) -> Non
 def test_an_alias_bomb_is_rejected(text: str) -> None:
     """Compose is not asked: it follows every alias while it looks for `!reset`."""
     with pytest.raises(CorruptError, match="aliases expand"):
-        list(uses(text + _WEB))
+        list(find_reads(text + _WEB))
 
 
 def test_places_count_characters() -> None:
     text = f'# é😀\n{_WEB}    user: "é $ONE\n      $ONE"\n    environment: [&a "TWO"]\n'
-    assert [use[:3] for use in uses(text)] == [("ONE", 5, 15), ("ONE", 6, 8), ("TWO", 7, 23)]
+    assert [use[:3] for use in find_reads(text)] == [("ONE", 5, 15), ("ONE", 6, 8), ("TWO", 7, 23)]
 
 
 def test_an_invalid_file_is_reported(command: CommandLine) -> None:

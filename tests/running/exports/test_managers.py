@@ -133,7 +133,7 @@ def test_what_another_program_cannot_have_is_named() -> None:
         ("1password", long, name): None,
     }
     for (form, value, called), why in cases.items():
-        said = MANAGERS[form].refuses(ExportedEntry("s", called, value))
+        said = MANAGERS[form].explain_rejection(ExportedEntry("s", called, value))
         assert (said is None) if why is None else (why in str(said))
     assert json.loads(MANAGERS["bitwarden"].write([ExportedEntry("s", "n", long[1:])]))["items"][0]["notes"] == long[1:]
 

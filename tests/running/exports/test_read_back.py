@@ -48,7 +48,7 @@ def _check_dotenv(values: Mapping[str, str]) -> None:
     """Every reader gets every value, but for those that a remark names."""
     by_doubt: dict[str | None, dict[str, str]] = {}
     for name, value in _writable("dotenv", values).items():
-        by_doubt.setdefault(EXPORTS["dotenv"].doubt(value), {})[name] = value
+        by_doubt.setdefault(EXPORTS["dotenv"].find_caveat(value), {})[name] = value
     for doubt, own in by_doubt.items():
         different = _DIFFERENT[doubt.split()[0].rstrip(",")] if doubt else ()
         for reader, read in READERS.items():

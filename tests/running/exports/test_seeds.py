@@ -42,7 +42,7 @@ def test_1password_has_a_column_for_it() -> None:
     rows = csv.DictReader(MANAGERS["1password"].write(ENTRIES).splitlines(keepends=True))
     urls = {row["Username"]: row["OTPAuth"] for row in rows if row["OTPAuth"]}
     assert (urls.keys(), urls["entry"]) == (SEEDS.keys(), URL)
-    assert [entry.name for entry in ENTRIES if MANAGERS["1password"].alters(entry)] == ["game"]
+    assert [entry.name for entry in ENTRIES if MANAGERS["1password"].explain_change(entry)] == ["game"]
 
 
 def test_pass_gets_a_line_with_the_url() -> None:

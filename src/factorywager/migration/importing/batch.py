@@ -165,7 +165,7 @@ def undo_batch(
     for job_progress in reversed(job_progresses):
         if job_progress.journal is not None:
             try:
-                yield from migrations.undo(MigrationSelector(run=job_progress.journal.identity), spare_shared=False)
+                yield from migrations.undo(MigrationSelector(run=job_progress.journal.identity), keep_shared=False)
             except LockedError:  # it replaced a protected value
                 error.hint = "run `fw import --undo` in a terminal to undo the import"
                 return

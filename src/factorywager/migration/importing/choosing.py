@@ -89,7 +89,7 @@ def list_candidates(
     """Every value that these files still have, in their order, with the user's choice."""
     lines = {file.path: file.lines for file in layout.imported}
     candidates = []
-    for each in judge_files(files, layout, op_values, target):
+    for each in classify_files(files, layout, op_values, target):
         is_overridden = each.name in lines.get(each.file.path + LOCAL_SUFFIX, ())
         is_default = each.is_committed and (
             (each.reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
@@ -99,7 +99,7 @@ def list_candidates(
     return candidates
 
 
-def judge_files(
+def classify_files(
     files: Sequence[ImportFile],
     layout: DotenvLayout,
     op_values: Sequence[OpValue] = (),

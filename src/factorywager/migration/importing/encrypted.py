@@ -122,7 +122,7 @@ def plan_encrypted(
             else:
                 wanted.append(found)
         service = target.name_service(mode)
-        yield from entries.name_all(service, wanted, DotenvFile(filename, filename, mode, {}))
+        yield from entries.assign_entries(service, wanted, DotenvFile(filename, filename, mode, {}))
         for found in wanted:
             if entries.claim(service, entries.get_name(found.key), found.value, filename) is not None:
                 raise ConflictError(

@@ -34,7 +34,7 @@ class EntryNamer:
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
         self.protected: set[str] = set()  # the variables that `list_earlier` has found to be protected
 
-    def name_all(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
+    def assign_entries(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
         texts = {line.name: line.text for line in file.lines.values() if line.form != "value" and not line.is_shadowed}
         texts |= {found.key: found.value for found in values}

@@ -142,5 +142,7 @@ def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
         if None not in seen:
             drafts[name]["required"] = list(dict.fromkeys(seen))
     return drafts | {
-        name: {} for name in plan.built if name not in drafts and name not in target.written.get("secrets", {})
+        name: {}
+        for name in plan.derived_variables
+        if name not in drafts and name not in target.written.get("secrets", {})
     }

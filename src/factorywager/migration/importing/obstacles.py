@@ -45,7 +45,7 @@ def find_reason_to_stay(
     if candidate.is_template:
         reasons += _check_template(candidate, layout, is_shadowed=is_shadowed)
     elif candidate.reading.value is None:
-        reasons.append(candidate.reading.doubt)
+        reasons.append(candidate.reading.problem)
     return next(iter(reasons), None)
 
 

@@ -24,7 +24,7 @@ from ...system.repositories import find_worktree_root
 from ..selection import find_secret_reason
 from ..unparsed import find_unparsed_secrets
 from .cautions import join_names
-from .choosing import ImportCandidate, judge_files
+from .choosing import ImportCandidate, classify_files
 from .reading import ImportFile
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     for path in paths:
         if (file := (yield from _read_file(path, takes=path in imported))) is not None:
             files.append(file)
-    candidates = judge_files(files, layout)
+    candidates = classify_files(files, layout)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
     warnings = [
         f"{file.shown} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"

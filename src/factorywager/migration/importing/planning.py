@@ -16,7 +16,7 @@ from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
-from ...project.dotenv.values import Expander, collect_dependencies, unquote_template
+from ...project.dotenv.values import DotenvExpander, collect_dependencies, unquote_template
 from ...project.location import is_within
 from ..plan import read_value_to_store
 from .choosing import ImportCandidate, ImportSelection, list_candidates
@@ -72,7 +72,7 @@ class FolderPlan(NamedTuple):
     Attributes:
         table: its ``[dotenv]`` table from now on.
         left: the values that stay in their files, with the reasons.
-        built: the variables that stay, and that are built from secrets.
+        derived_variables: the variables that stay, and that are built from secrets.
         contents: the files' new bytes, by real path.
         replaces: entries whose value goes to another entry, so that they may be overwritten.
         cautions: the variables that will behave differently, by a clause that says how.
@@ -83,7 +83,7 @@ class FolderPlan(NamedTuple):
     table: DotenvTable
     moves: Sequence[SecretMove]
     left: Sequence[ImportCandidate]
-    built: Sequence[str]
+    derived_variables: Sequence[str]
     contents: Mapping[str, bytes]
     replaces: frozenset[str]
     cautions: Mapping[str, Sequence[str]]
@@ -164,10 +164,12 @@ class _FolderPlanner:
         file_candidates = [each for each in self._candidates if each.file is file]
         self._left += [each for each in file_candidates if not each.is_wanted]
         wanted = [each for each in file_candidates if each.is_wanted]
-        yield from self._entries.name_all(service, [each.found for each in wanted], indexed)
+        yield from self._entries.assign_entries(service, [each.found for each in wanted], indexed)
         for candidate in wanted:
             if is_reference(candidate.found.value):
-                value = yield from read_value_to_store(self._context.operations, candidate.found, follow=True)
+                value = yield from read_value_to_store(
+                    self._context.operations, candidate.found, follows_references=True
+                )
                 if value is None:
                     self._left.append(
                         candidate._replace(reason=None, why="a reference", is_fixed=True, is_wanted=False)
@@ -192,7 +194,10 @@ class _FolderPlanner:
         moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
         stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
         layout = DotenvLayout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
-        expander, dependents = Expander(layout, {}, stored.get), list_dependents(self._readings, stored) - stored.keys()
+        expander, dependents = (
+            DotenvExpander(layout, {}, stored.get),
+            list_dependents(self._readings, stored) - stored.keys(),
+        )
         expands = not layout.loaders or any(each.expands for each in layout.loaders)
         built = [name for name in self._readings if expands and name in dependents and expander.read(name)]
         names = collect_dependencies(layout, [*(move.found.key for move in moves), *built])
@@ -235,7 +240,7 @@ class _FolderPlanner:
         value: str | None = found.value
         if candidate.is_template:
             template = unquote_template(candidate.reading.written)
-            value = template and Expander(self._original, {}, self._plain.get).read(name)
+            value = template and DotenvExpander(self._original, {}, self._plain.get).read(name)
             found = found._replace(value=template or "")
         entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
         stay_reason = find_reason_to_stay(

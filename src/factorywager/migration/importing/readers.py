@@ -98,7 +98,7 @@ class RepositorySurvey:
         uses = self._find_uses(path)
         # A container that gets a whole folder reads the file only if the app has a loader of its own.
         has_own = any(use.loader and use.loader not in _EXTERNAL_LOADERS for use in uses)
-        found = [self._fill_in(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.weak)]
+        found = [self._fill_in(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.is_guess)]
         return list(dict.fromkeys(found))
 
     def find_mentions(self, path: str) -> list[DotenvMention]:
@@ -130,7 +130,7 @@ class RepositorySurvey:
     def _loading(self) -> Collection[str]:
         """The files in which a known loader was found."""
         uses = (use for each in self._uses.values() for _, use in each)
-        return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.weak}
+        return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.is_guess}
 
     @cached_property
     def _mentions(self) -> Mapping[str, Sequence[DotenvMention]]:
@@ -155,8 +155,10 @@ class RepositorySurvey:
             for rank, use in self._uses.get(os.path.dirname(name), ())
             if any(match_path(name, each) for each in use.paths)
         }
-        is_certain = any(use.loader and use.loader not in _EXTERNAL_LOADERS and not use.weak for use in ranked.values())
-        return [use for _, use in sorted(ranked.items()) if not (use.loader and use.weak and is_certain)]
+        is_certain = any(
+            use.loader and use.loader not in _EXTERNAL_LOADERS and not use.is_guess for use in ranked.values()
+        )
+        return [use for _, use in sorted(ranked.items()) if not (use.loader and use.is_guess and is_certain)]
 
     def _fill_in(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
         evidence, file = os.path.relpath(use.evidence, self.top), os.path.relpath(path, self.top)

@@ -11,7 +11,7 @@ from ...formats.classification import judge_value
 from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.dotenv.values import list_used_variables
-from .value_syntax import parse_written_value, reads_line
+from .value_syntax import is_plain_assignment, parse_written_value
 
 if TYPE_CHECKING:
     from ...formats.found import FoundValue
@@ -67,13 +67,13 @@ class LineReading(NamedTuple):
     Attributes:
         written: the value as the file has it, with its quotes.
         value: ``None`` if they disagree, or if one changes it in a way that is not certain.
-        doubt: why there is no value, as a clause.
+        problem: why there is no value, as a clause.
         parts: the variables that it is built from.
     """
 
     written: str
     value: str | None
-    doubt: str = ""
+    problem: str = ""
     parts: Sequence[str] = ()
 
 
@@ -101,7 +101,7 @@ def read_line(
     after = "" if rest is None else rest[0].decode()
     values: dict[str, DotenvLoader] = {}
     for loader in loaders:
-        if not reads_line(loader, before, after):
+        if not is_plain_assignment(loader, before, after):
             return LineReading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
         if (value := parse_written_value(loader, written)) is None:
             return LineReading(

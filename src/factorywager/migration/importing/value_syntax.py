@@ -157,7 +157,7 @@ _WITH_GREEDY_QUOTES: Final = frozenset({"gotenv", "ruby"})  # a quote in the com
 _ASSIGNMENT: Final = re.compile(r"(?P<indent>[ \t]*)(?P<export>export )?\w+(?P<sign>[ \t]*=[ \t]*|: )")
 
 
-def reads_line(loader: DotenvLoader, before: str, after: str) -> bool:
+def is_plain_assignment(loader: DotenvLoader, before: str, after: str) -> bool:
     """Whether a loader takes a line as an assignment of just the value that `parse_written_value` gets.
 
     Args:

@@ -71,7 +71,7 @@ class McpServerEntry(NamedTuple):
         return env if isinstance(env, dict) else {}
 
     @property
-    def words(self) -> list[Any]:
+    def argv(self) -> list[Any]:
         """The program and its arguments; empty for a remote server, or an entry that no agent could start."""
         command, args = self.entry.get("command"), self.entry.get("args", [])
         words = command if isinstance(command, list) else [command, *args] if isinstance(args, list) else []

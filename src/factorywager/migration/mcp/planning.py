@@ -103,7 +103,7 @@ def _check_servers(old: McpConfig, new: McpConfig, values: dict[str, str]) -> No
     others = {each.text: each.text.removeprefix("fw") for each in list_references(old)}
     pairs = zip(restore_values(old, others).servers, restore_values(new, others | values).servers, strict=True)
     for before, after in pairs:
-        if before.words != after.words or any(after.env.get(name) != value for name, value in before.env.items()):
+        if before.argv != after.argv or any(after.env.get(name) != value for name, value in before.env.items()):
             raise ConflictError(
                 f"cannot rewrite the server {before.name} in {old.given} without changing its values; nothing was "
                 f"imported",

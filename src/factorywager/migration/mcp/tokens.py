@@ -115,8 +115,8 @@ def find_tokens(
     tokens: list[McpToken] = []
     servers, seen = config.servers, set[KeyPath]()
     for server in servers:
-        if server.words:
-            seen |= {server.locate_word(index) for index in range(len(server.words))}
+        if server.argv:
+            seen |= {server.locate_word(index) for index in range(len(server.argv))}
             seen |= {(*server.path, server.env_key, name) for name, value in server.env.items() if type(value) is str}
             tokens += _find_in_command(config, server, settings)
     names = {server.path: server.name for server in servers}
@@ -158,7 +158,7 @@ def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collec
 
 def _list_passed(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
     """The server's variables and arguments: a name to show, a name to judge by, the path and the value."""
-    words = server.words
+    words = server.argv
     candidates = [
         (name, name, (*server.path, server.env_key, name), value)
         for name, value in server.env.items()
@@ -181,13 +181,13 @@ def _list_passed(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
 
 def _find_obstacle(config: McpConfig, server: McpServerEntry) -> str | None:
     """Why the server would not start through `fw run`."""
-    program = server.words[0]
+    program = server.argv[0]
     first, _, rest = program.partition(" ")
     if rest and (re.search(r" [-@]|=|://", program) or not re.search(r"[/\\]", first)):
         return "`command` includes arguments; move them to `args`, then import again"
     if program.startswith("~"):
         return "`command` starts with ~, which `fw run` does not expand; write the full path, then import again"
-    if read_wrapper(server) is None and any(SCHEME in str(word) for word in server.words):
+    if read_wrapper(server) is None and any(SCHEME in str(word) for word in server.argv):
         return "the arguments have a reference that `fw run` would resolve; remove it, then import again"
     path = str(server.env.get("PATH", "$PATH"))
     if config.project is not None and "PATH" not in path and shutil.which(PROGRAM, path=path) is None:

@@ -56,7 +56,7 @@ class WrappedReference(NamedTuple):
 
 def read_wrapper(server: McpServerEntry) -> list[str] | None:
     """The words up to and including `--`, if the server starts through `fw run --no-project`."""
-    words = server.words
+    words = server.argv
     if words[1:3] == _START and _PROGRAM.fullmatch(words[0]) and "--" in words[:-1]:
         return words[: words.index("--") + 1]
     return None
@@ -67,7 +67,7 @@ def list_references(config: McpConfig) -> Iterator[WrappedReference]:
     for server in config.servers:
         if (wrapper := read_wrapper(server)) is not None:
             places = [(name, (*server.path, server.env_key, name)) for name in server.env if name in wrapper]
-            places += [("", server.locate_word(index)) for index in range(len(wrapper), len(server.words))]
+            places += [("", server.locate_word(index)) for index in range(len(wrapper), len(server.argv))]
             for name, path in places:
                 if found := _REFERENCE.search(str(get_value(config, path))):
                     yield WrappedReference(server, name or found[0].rpartition(".")[2], path, found[0])
@@ -97,7 +97,7 @@ def wrap_server(config: McpConfig, path: KeyPath, changed: Sequence[KeyPath], la
     if wrapper:
         config = _insert_words(config, server, len(wrapper) - 1, options) if options else config
     else:
-        config = _insert_words(config, server, 1, [*_START, *launcher.options, *options, "--", server.words[0]])
+        config = _insert_words(config, server, 1, [*_START, *launcher.options, *options, "--", server.argv[0]])
         config = _set_string(config, server.locate_word(0), launcher.program)
     forwarded = server.entry.get("env_vars", [])
     if missing := [name for name in launcher.forwarded if name not in forwarded and name not in server.env]:
@@ -123,7 +123,7 @@ def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig)
     server = _get_server(config, path)
     count = len(read_wrapper(server) or ())
     if not server.has_command_array:
-        config = _set_string(config, server.locate_word(0), server.words[count])
+        config = _set_string(config, server.locate_word(0), server.argv[count])
     array, text = server.locate_word(1)[:-1], config.text
     if config.is_toml:
         text = toml_editing.delete_strings(text, array, count)

@@ -28,7 +28,7 @@ class ProjectFolder:
     def __init__(self, path: str) -> None:
         self.path = os.path.abspath(path)
 
-    def has(self, *names: str) -> bool:
+    def has_any(self, *names: str) -> bool:
         """Whether any of these files exists."""
         return any(os.path.isfile(os.path.join(self.path, name)) for name in names)
 

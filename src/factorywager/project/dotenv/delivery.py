@@ -40,7 +40,7 @@ class DeliveryRequest(NamedTuple):
     Attributes:
         environment: the caller's variables.
         warn: shows a warning to the user.
-        words: the command, if it is known.
+        argv: the command, if it is known.
         level: as for `project.delivery.list_deliverable`.
         named: the variables that the user asked for by name; they are set whatever the files say.
         admits: whether the program may get a variable's value from another profile, file or app.
@@ -54,7 +54,7 @@ class DeliveryRequest(NamedTuple):
 
     environment: Mapping[str, str]
     warn: Callable[[str], None]
-    words: Sequence[str] = ()
+    argv: Sequence[str] = ()
     level: str = "run"
     named: Collection[str] = ()
     admits: Callable[[str], bool] = lambda _: True
@@ -106,7 +106,7 @@ class DotenvDelivery:
         self._request = request
         environment = resolver.dotenv.select_caller_variables(request.environment, callers_first=request.callers_first)
         self.routing = VariableRouter(
-            request.words, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
+            request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
         )
         self._other_secrets: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
@@ -189,7 +189,7 @@ class DotenvDelivery:
                     return (yield from self._read_lines(self._resolver, layout, file, lines))
         return {}
 
-    def name_secrets(self, taken: Collection[str]) -> dict[str, str]:
+    def list_secrets_to_mask(self, taken: Collection[str]) -> dict[str, str]:
         """The secrets that `compute_variables` added, for masking.
 
         A name that is in use gets a number: ``API_KEY_2``.

@@ -31,10 +31,10 @@ _PACKAGE_MANAGERS: Final = ("npm", "pnpm", "yarn", "bun")
 _MAX_BYTES: Final = 1 << 20  # bytes of a package.json
 
 
-def find_modes(words: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
+def find_modes(argv: Sequence[str], environment: Mapping[str, str], directory: str) -> set[str]:
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
-    short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in words if "\n" not in word]
+    short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
     text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*short_words, *_find_scripts(short_words, directory)])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
@@ -62,12 +62,12 @@ def is_test_path(path: str, directory: str) -> bool:
     return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TEST_PATTERN, word) for word in words)
 
 
-def is_replaced_by_laravel(path: str, words: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
+def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[str, str], modes: set[str]) -> bool:
     """Whether Laravel loads another file in place of this one: ``.env.testing`` in tests, and not ``.env`` too.
 
     That counts only for a command that runs PHP alone: Vite, in the same project, loads both.
     """
-    text = " ".join(words)
+    text = " ".join(argv)
     if not re.search(_PHP, text) or re.search(_NODE, text):
         return False
     name = environment.get("APP_ENV") or ("testing" if TEST in modes else None)
@@ -75,9 +75,9 @@ def is_replaced_by_laravel(path: str, words: Sequence[str], environment: Mapping
     return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")
 
 
-def _find_scripts(words: Sequence[str], directory: str) -> list[str]:
+def _find_scripts(argv: Sequence[str], directory: str) -> list[str]:
     """The scripts that a package manager runs for these words, and the scripts that those run."""
-    if not words or words[0] not in _PACKAGE_MANAGERS:
+    if not argv or argv[0] not in _PACKAGE_MANAGERS:
         return []
     from ...model.json_reading import read
 
@@ -85,7 +85,7 @@ def _find_scripts(words: Sequence[str], directory: str) -> list[str]:
         scripts = dict(read(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES).decode())["scripts"])
     except (OSError, ValueError, KeyError, TypeError, RecursionError):
         return []  # the package manager reports it
-    found, pending = [], list(words[1:])
+    found, pending = [], list(argv[1:])
     while pending:
         script = scripts.pop(pending.pop(), None)
         if isinstance(script, str):

@@ -15,7 +15,7 @@ from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .forms import is_store_first
 from .layout import DotenvFile, DotenvLayout
-from .values import Expander, collect_dependencies, list_used_variables, overrides_stored_value, read_caller_value
+from .values import DotenvExpander, collect_dependencies, list_used_variables, overrides_stored_value, read_caller_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -260,17 +260,17 @@ class DotenvSources:
 
     def _make_expander(
         self, layout: DotenvLayout, environment: Mapping[str, str], known: Mapping[str, ValueOutcome]
-    ) -> Expander:
+    ) -> DotenvExpander:
         def read_stored(name: str) -> str | None:
             value = known[name].value if name in known else None
             if value is None:
                 return None
             return expander.expand(name, value.reveal()) if _is_template(known[name]) else value.reveal()
 
-        expander = Expander(layout, environment, read_stored)
+        expander = DotenvExpander(layout, environment, read_stored)
         return expander
 
-    def _complete(self, outcome: ValueOutcome, expander: Expander) -> ValueOutcome:
+    def _complete(self, outcome: ValueOutcome, expander: DotenvExpander) -> ValueOutcome:
         name = outcome.name
         if outcome.value is not None:
             template = outcome.value.reveal()

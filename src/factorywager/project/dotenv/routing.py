@@ -24,7 +24,7 @@ class VariableRouter:
     """Decides, for one command, which variables are set directly in its environment.
 
     Args:
-        words: the command; empty if it is not known.
+        argv: the command; empty if it is not known.
         profiles: the active ones.
         warn: shows a warning to the user.
         advise: shows a suggestion about the files.
@@ -33,14 +33,14 @@ class VariableRouter:
 
     def __init__(
         self,
-        words: Sequence[str],
+        argv: Sequence[str],
         environment: Mapping[str, str],
         profiles: Collection[str],
         warn: Callable[[str], None],
         advise: Callable[[str], None],
         mention: Callable[[str], None],
     ) -> None:
-        self._words = words
+        self._argv = argv
         self._environment = environment
         self._profiles = profiles
         self._warn = warn
@@ -53,7 +53,7 @@ class VariableRouter:
         from ..location import get_current_directory
         from .modes import find_modes, normalize_modes
 
-        return find_modes(self._words, self._environment, get_current_directory()) | normalize_modes(self._profiles)
+        return find_modes(self._argv, self._environment, get_current_directory()) | normalize_modes(self._profiles)
 
     def is_loaded(self, layout: DotenvLayout, file: DotenvFile) -> bool:
         """Whether a file belongs to one of those modes."""
@@ -177,7 +177,7 @@ class VariableRouter:
             if names:
                 from ...model.op_references import describe_unresolved, runs_op
 
-                if not runs_op(self._words):
+                if not runs_op(self._argv):
                     self._warn(
                         f"{describe_unresolved(names, _format_path(file))}; run `fw import {_format_path(file)}`, "
                         "or use `op run`"
@@ -216,7 +216,7 @@ class VariableRouter:
             return False
         from .modes import is_replaced_by_laravel
 
-        return is_replaced_by_laravel(primary.path, self._words, self._environment, self.modes)
+        return is_replaced_by_laravel(primary.path, self._argv, self._environment, self.modes)
 
     def _is_skipped(self, layout: DotenvLayout, primary: DotenvFile) -> bool:
         return primary.is_local and any(each.skips_local for each in layout.loaders) and "test" in self.modes

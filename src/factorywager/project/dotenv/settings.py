@@ -15,7 +15,7 @@ from ..location import is_within
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from .layout import MAX_DOTENV_BYTES
-from .values import Expander, collect_dependencies, needs_op
+from .values import DotenvExpander, collect_dependencies, needs_op
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -44,7 +44,7 @@ def expand_settings(
         secrets: the declared variables that they may be built from.
     """
     found: dict[str, str] = {}
-    expanders = {layout: Expander(layout, environment, secrets.get) for layout in {*settings.values()}}
+    expanders = {layout: DotenvExpander(layout, environment, secrets.get) for layout in {*settings.values()}}
     parsed: dict[str, Mapping[str, str]] = {}
     for name, layout in settings.items():
         file, value = layout.find_primary_file(name), expanders[layout].read(name)

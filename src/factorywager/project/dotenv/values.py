@@ -77,12 +77,12 @@ def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str,
         return value
     if line.form == "reference":
         return None if value in ("", f"${{{line.text}}}") else value
-    if "$" in line.text and value in (unquote_template(line.text), Expander(layout, {}, lambda _: "").read(name)):
+    if "$" in line.text and value in (unquote_template(line.text), DotenvExpander(layout, {}, lambda _: "").read(name)):
         return None
     return None if "FW_" in value and "${" in value else value
 
 
-class Expander:
+class DotenvExpander:
     """Reads the values of one table's variables.
 
     Args:

@@ -35,14 +35,14 @@ def _check_table(
     values: Mapping[str, Any],
     keys: Mapping[str, ManifestKey],
     *,
-    is_open: bool = False,
+    allows_extra_keys: bool = False,
 ) -> Iterator[ManifestProblem]:
     for name, value in values.items():
         key = keys.get(name)
         key_path = (*path, name)
         if key is not None:
             yield from _check_value(tree, key_path, value, key)
-        elif not is_open:
+        elif not allows_extra_keys:
             where = f" in [{'.'.join(map(str, path))}]" if path else ""
             yield ManifestProblem(tree.place(key_path), f"unknown key {name!r}{where}", suggest_similar(name, keys))
 
@@ -73,7 +73,7 @@ def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestK
     if not isinstance(value, Mapping):
         yield ManifestProblem(tree.place(path), f"{path[-1]} must be a table")
     elif not key.each:
-        yield from _check_table(tree, path, value, table, is_open=key.is_open)
+        yield from _check_table(tree, path, value, table, allows_extra_keys=key.allows_extra_keys)
     else:
         for name, inner in value.items():
             key_path = (*path, name)
@@ -88,7 +88,7 @@ def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestK
                     tree.place(key_path), "expected a table", "never put secret values in the manifest"
                 )
             else:
-                yield from _check_table(tree, key_path, inner, table, is_open=key.is_open)
+                yield from _check_table(tree, key_path, inner, table, allows_extra_keys=key.allows_extra_keys)
 
 
 def _check_type(tree: ValueTree, path: TomlPath, value: object) -> Iterator[ManifestProblem]:

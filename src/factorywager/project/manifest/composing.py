@@ -27,14 +27,14 @@ class ComposeError(ValueError):
     """A composed text that cannot be read.
 
     Attributes:
-        at: the character at which.
-        near: a filter that was probably meant, or ``None``.
+        offset: the character at which.
+        unknown_filter: a filter that was probably meant, or ``None``.
     """
 
-    def __init__(self, message: str, at: int, near: str | None = None) -> None:
+    def __init__(self, message: str, offset: int, unknown_filter: str | None = None) -> None:
         super().__init__(message)
-        self.at = at
-        self.near = near
+        self.offset = offset
+        self.unknown_filter = unknown_filter
 
 
 def parse_composition(text: str) -> list[str | TemplateInput]:
@@ -44,10 +44,10 @@ def parse_composition(text: str) -> list[str | TemplateInput]:
         ComposeError: a dollar sign that is neither of the two forms, or an unknown filter.
     """
     parts: list[str | TemplateInput] = []
-    at = 0
+    offset = 0
     for match in _PART.finditer(text):
-        parts.append(text[at : match.start()])
-        at = match.end()
+        parts.append(text[offset : match.start()])
+        offset = match.end()
         if match[1] is not None:
             filters = tuple(filter(None, match[2].split("|")))
             unknown = find_unknown_filter(filters)
@@ -62,7 +62,7 @@ def parse_composition(text: str) -> list[str | TemplateInput]:
             raise ComposeError(
                 "expected ${NAME} or ${NAME|FILTER} after $; write $$ for a literal dollar sign", match.start()
             )
-    parts.append(text[at:])
+    parts.append(text[offset:])
     return [part for part in parts if part]
 
 

@@ -15,7 +15,7 @@ from .compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
 from .composing import ComposeError, list_inputs, sort_by_inputs
 from .grammar import BUILT_IN_SOURCES, LEASES
 from .merging import ALL_DECLARATIONS, ManifestLayer, MergedManifest, merge_layers
-from .problem import FilePlace, ManifestProblem, suggest_similar
+from .problem import FilePosition, ManifestProblem, suggest_similar
 
 # The values of keys that no file sets.
 _DEFAULTS: Final[Mapping[str, Any]] = {"required": True, "secret": True, "deliver": "run", "chain": ["store", "env"]}
@@ -114,7 +114,7 @@ def _build_document(
         "project": project.get("name") or merged.services[-1],
         "profiles": list(active),
         "services": merged.services,
-        "homes": {name: merged.homes[name] for name in secrets},
+        "homes": {name: merged.service_depths[name] for name in secrets},
         "prompt": by_profile.get("prompt", True),
         "reason": by_profile.get("reason") == "required",
         "secrets": secrets,
@@ -199,7 +199,7 @@ class _CrossFileChecker:
         if not (self._tables["project"].get("name") or self._tables["project"].get("service")):
             where = next((layer.tree for layer in reversed(self._layers) if layer.role == "project"), None)
             yield ManifestProblem(
-                FilePlace(where.file if where else "factorywager.toml"), "[project] is missing the key 'name'"
+                FilePosition(where.file if where else "factorywager.toml"), "[project] is missing the key 'name'"
             )
         yield from self._check_chains()
         for name, table in self._secrets.items():
@@ -329,8 +329,10 @@ class _CrossFileChecker:
         try:
             needed = list(list_inputs(text))
         except ComposeError as error:
-            hint = suggest_similar(error.near, FILTERS) if error.near else None
-            yield ManifestProblem(place, f"{name}: invalid compose template at character {error.at + 1}: {error}", hint)
+            hint = suggest_similar(error.unknown_filter, FILTERS) if error.unknown_filter else None
+            yield ManifestProblem(
+                place, f"{name}: invalid compose template at character {error.offset + 1}: {error}", hint
+            )
             return
         for input_name in needed:
             if input_name not in self._secrets:
@@ -356,7 +358,7 @@ class _CrossFileChecker:
                 yield ManifestProblem(self._locate_key(name, "compose"), message)
 
     def _check_chains(self) -> Iterator[ManifestProblem]:
-        chains: list[tuple[FilePlace, Any]] = [
+        chains: list[tuple[FilePosition, Any]] = [
             (self._locate_key(name, "chain"), table["chain"])
             for name, table in self._secrets.items()
             if "chain" in table
@@ -386,7 +388,7 @@ class _CrossFileChecker:
         if "profile" in command:
             yield from self._check_profiles(self._locate_path(("commands", name, "profile")), [command["profile"]])
 
-    def _check_profiles(self, place: FilePlace, names: Sequence[str]) -> Iterator[ManifestProblem]:
+    def _check_profiles(self, place: FilePosition, names: Sequence[str]) -> Iterator[ManifestProblem]:
         for name in names:
             if name not in self._profiles:
                 yield ManifestProblem(place, f"unknown profile {name!r}", suggest_similar(name, self._profiles))
@@ -398,11 +400,11 @@ class _CrossFileChecker:
                     self._locate_path(path), f"{name} is not declared", suggest_similar(name, self._secrets)
                 )
 
-    def _locate_key(self, name: str, key: str) -> FilePlace:
+    def _locate_key(self, name: str, key: str) -> FilePosition:
         places = self._merged.origins.get((name, key))
         return places[-1] if places else self._locate_path(("secrets", name))
 
-    def _locate_path(self, path: TomlPath) -> FilePlace:
+    def _locate_path(self, path: TomlPath) -> FilePosition:
         return _locate(self._layers, path)
 
 
@@ -414,11 +416,11 @@ def _shorten_scope_path(layer: ManifestLayer, path: TomlPath) -> TomlPath:
     return path
 
 
-def _locate(layers: Sequence[ManifestLayer], path: TomlPath) -> FilePlace:
+def _locate(layers: Sequence[ManifestLayer], path: TomlPath) -> FilePosition:
     """The place where the strongest file sets this, or the nearest table above it."""
     for size in range(len(path), 0, -1):
         for layer in reversed(layers):
-            place: FilePlace | None = layer.tree.places.get(_shorten_scope_path(layer, path[:size]))
+            place: FilePosition | None = layer.tree.places.get(_shorten_scope_path(layer, path[:size]))
             if place is not None:
                 return place
-    return FilePlace(layers[-1].tree.file if layers else "factorywager.toml")
+    return FilePosition(layers[-1].tree.file if layers else "factorywager.toml")

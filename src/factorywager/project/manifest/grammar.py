@@ -37,7 +37,7 @@ class ManifestKey(NamedTuple):
         choices: the only texts allowed; any if empty.
         table: the keys of its value, which is a table.
         each: whether its value is a table of such tables, by any name.
-        is_open: whether its value may have further keys.
+        allows_extra_keys: whether its value may have further keys.
     """
 
     shape: KeyShape
@@ -45,7 +45,7 @@ class ManifestKey(NamedTuple):
     choices: Sequence[str] = ()
     table: Mapping[str, ManifestKey] | None = None
     each: bool = False
-    is_open: bool = False
+    allows_extra_keys: bool = False
 
 
 ENCODINGS: Final = ("base64", "base64url", "hex")
@@ -115,7 +115,7 @@ SECRET: Final = {
     "encoding": ManifestKey("text", "encoding to decode the stored value from", ENCODINGS),
     "line": ManifestKey("integer", "use only this line of the stored value, starting at 1"),
     "field": ManifestKey("text", "use only this field of a stored JSON or INI document, as a JSON pointer (RFC 6901)"),
-    "rotate": ManifestKey("table", "how to rotate the value", table=ROTATE, is_open=True),
+    "rotate": ManifestKey("table", "how to rotate the value", table=ROTATE, allows_extra_keys=True),
     "rotate_after": ManifestKey("span", "age at which the value is due for rotation"),
     "expires": ManifestKey("date", "expiry date of the value, if the store does not record one"),
     "before_expiry": ManifestKey("span", "how long before its expiry the value is due for rotation"),
@@ -166,7 +166,7 @@ LEASES: Final = {
         "permissions": ManifestKey(
             "table",
             'permissions of the token, such as contents = "read" (default: all of the app\'s permissions)',
-            is_open=True,
+            allows_extra_keys=True,
         ),
         "server": ManifestKey("text", "URL of a GitHub Enterprise Server"),
     },
@@ -202,7 +202,7 @@ SOURCE: Final = {
         "texts",
         "command sources and leases: command to run, with its arguments; {name} is replaced with the secret's name",
     ),
-    "request": ManifestKey("table", "leases: extra data to send to the server", is_open=True),
+    "request": ManifestKey("table", "leases: extra data to send to the server", allows_extra_keys=True),
     "aws": ManifestKey("table", "leases: temporary AWS credentials", table=LEASES["aws"]),
     "azure": ManifestKey("table", "leases: an Azure access token", table=LEASES["azure"]),
     "github": ManifestKey("table", "leases: a GitHub App installation token", table=LEASES["github"]),
@@ -211,7 +211,7 @@ SOURCE: Final = {
     "auth": ManifestKey(
         "table",
         "where to find the source's credentials, as SOURCE:NAME or a reference (never the credentials themselves)",
-        is_open=True,
+        allows_extra_keys=True,
     ),
 }
 
@@ -303,7 +303,9 @@ ROOT: Final = {
         "table", "profiles: named sets of values, such as staging or production", table=PROFILE, each=True
     ),
     "defaults": ManifestKey("table", "defaults for all variables", table=DEFAULTS),
-    "sources": ManifestKey("table", "sources that values are read from", table=SOURCE, each=True, is_open=True),
+    "sources": ManifestKey(
+        "table", "sources that values are read from", table=SOURCE, each=True, allows_extra_keys=True
+    ),
     "secrets": ManifestKey(
         "table",
         "the project's variables, one table for each",

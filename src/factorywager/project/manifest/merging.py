@@ -12,7 +12,7 @@ from typing import Any, Final, Literal, TypeAlias
 from ...formats.toml_text import TomlPath
 from ...model.named_tuple import NamedTuple
 from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
-from .problem import FilePlace, ManifestProblem
+from .problem import FilePosition, ManifestProblem
 from .tree import ValueTree
 
 LayerRole: TypeAlias = Literal["user", "project", "local"]
@@ -46,16 +46,16 @@ class MergedManifest(NamedTuple):
         origins: the places that set each key of a secret, weakest first; the last one won.  `DECLARATION_START` is the
             secret's.
         services: those of the projects that the files name, weakest first: that of a repository, then that of one part.
-        homes: how many of them are there when a secret is first declared, or declared as a part's ``own``; the last of
-            these is its project's.
+        service_depths: for each secret, the length of ``services`` when it was first declared, or declared as an
+            app's ``own``. The last service at that point is the secret's.
         directories: of the paths and programs that a file names: by ``sources.NAME`` and ``secrets.NAME``.
     """
 
     tables: dict[str, dict[str, Any]]
-    origins: dict[tuple[str, str], list[FilePlace]]
+    origins: dict[tuple[str, str], list[FilePosition]]
     directories: dict[str, str]
     services: list[str]
-    homes: dict[str, int]
+    service_depths: dict[str, int]
 
     def add_service(self, project: Mapping[str, Any]) -> None:
         """Note the service of the project that a file names, or a new one for the project above."""
@@ -146,10 +146,12 @@ def _merge_declaration(
     secrets = merged.tables["secrets"]
     merged.origins.setdefault((name, DECLARATION_START), []).append(layer.tree.place(("secrets", name)))
     depth = len(merged.services) or 1
-    if is_imported(layer, name) and merged.homes.get(name, depth) != depth:
+    if is_imported(layer, name) and merged.service_depths.get(name, depth) != depth:
         for key in _UNINHERITED_KEYS:
             secrets.get(name, {}).pop(key, None)
-    merged.homes[name] = depth if table.get("own") or is_imported(layer, name) else merged.homes.get(name, depth)
+    merged.service_depths[name] = (
+        depth if table.get("own") or is_imported(layer, name) else merged.service_depths.get(name, depth)
+    )
     tables_in_order: list[tuple[TomlPath, Mapping[str, Any]]] = [
         ((), {key: value for key, value in table.items() if key != "profile"})
     ]

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from ...model.named_tuple import NamedTuple
 
 
-class FilePlace(NamedTuple):
+class FilePosition(NamedTuple):
     """A place in a file.
 
     Attributes:
@@ -32,7 +32,7 @@ class ManifestProblem(NamedTuple):
         is_warning: whether the file can be used all the same.
     """
 
-    place: FilePlace
+    place: FilePosition
     message: str
     hint: str | None = None
     is_warning: bool = False

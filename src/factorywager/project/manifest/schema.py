@@ -38,7 +38,7 @@ _SHAPES: Final[Mapping[str, dict[str, Any]]] = {
 
 def build_manifest_schema() -> dict[str, Any]:
     """Return the JSON Schema of `factorywager.toml`."""
-    document = _build_table_schema(ROOT, is_open=False)
+    document = _build_table_schema(ROOT, allows_extra_keys=False)
     scopes = document["properties"]["scopes"]["additionalProperties"]
     document["properties"]["scopes"]["additionalProperties"] = {"oneOf": [_TEXTS, scopes]}
     return {
@@ -49,18 +49,18 @@ def build_manifest_schema() -> dict[str, Any]:
     }
 
 
-def _build_table_schema(keys: Mapping[str, ManifestKey], *, is_open: bool) -> dict[str, Any]:
+def _build_table_schema(keys: Mapping[str, ManifestKey], *, allows_extra_keys: bool) -> dict[str, Any]:
     return {
         "type": "object",
         "properties": {name: _build_key_schema(key) for name, key in keys.items()},
-        "additionalProperties": is_open,
+        "additionalProperties": allows_extra_keys,
     }
 
 
 def _build_key_schema(key: ManifestKey) -> dict[str, Any]:
     schema: dict[str, Any] = {"description": key.summary}
     if key.shape == "table":
-        table = _build_table_schema(key.table or {}, is_open=key.is_open)
+        table = _build_table_schema(key.table or {}, allows_extra_keys=key.allows_extra_keys)
         return schema | ({"type": "object", "additionalProperties": table} if key.each else table)
     schema |= _SHAPES[key.shape]
     if key.choices:
@@ -69,7 +69,7 @@ def _build_key_schema(key: ManifestKey) -> dict[str, Any]:
 
 
 def _build_chain_schema() -> dict[str, Any]:
-    item = _build_table_schema(CHAIN_ITEM, is_open=False) | {"required": ["source"]}
+    item = _build_table_schema(CHAIN_ITEM, allows_extra_keys=False) | {"required": ["source"]}
     return {"type": "array", "minItems": 1, "items": {"oneOf": [{"type": "string"}, item]}}
 
 

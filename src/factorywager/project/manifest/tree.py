@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from ...formats.toml_text import TomlPath, TomlWalk, describe_toml_error
 from ...model.named_tuple import NamedTuple
-from .problem import FilePlace, ManifestProblem
+from .problem import FilePosition, ManifestProblem
 
 MAX_MANIFEST_BYTES: Final = 1 << 20  # bytes of one file; files written by hand have a hundredth of it
 _MAX_DEPTH: Final = 12  # nested tables and lists; the grammar needs 7
@@ -28,13 +28,13 @@ class ValueTree(NamedTuple):
 
     file: str
     values: Mapping[str, Any]
-    places: Mapping[TomlPath, FilePlace]
+    places: Mapping[TomlPath, FilePosition]
 
-    def place(self, path: TomlPath) -> FilePlace:
+    def place(self, path: TomlPath) -> FilePosition:
         """The place of a key, or of the nearest key above it that has one."""
         while path and path not in self.places:
             path = path[:-1]
-        return self.places.get(path, FilePlace(self.file))
+        return self.places.get(path, FilePosition(self.file))
 
     def subtree(self, *keys: str) -> ValueTree:
         """The table at these keys as a tree of its own; empty if there is none."""
@@ -52,22 +52,22 @@ def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
     import tomllib
 
     if len(raw) > MAX_MANIFEST_BYTES:
-        return ManifestProblem(FilePlace(file), f"the file is too large (limit: {MAX_MANIFEST_BYTES:,} bytes)")
+        return ManifestProblem(FilePosition(file), f"the file is too large (limit: {MAX_MANIFEST_BYTES:,} bytes)")
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         from ...formats.document import describe_encoding_error
 
-        return ManifestProblem(FilePlace(file, raw.count(b"\n", 0, error.start) + 1), *describe_encoding_error(raw))
+        return ManifestProblem(FilePosition(file, raw.count(b"\n", 0, error.start) + 1), *describe_encoding_error(raw))
     text = text.replace("\r\n", "\n")
     try:
         values = tomllib.loads(text)
     except RecursionError:
-        return ManifestProblem(FilePlace(file), "tables or arrays are nested too deeply")
+        return ManifestProblem(FilePosition(file), "tables or arrays are nested too deeply")
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
         return _describe_toml_error(str(error), text, file)
     if _measure_depth(values) > _MAX_DEPTH:
-        return ManifestProblem(FilePlace(file), f"tables are nested too deeply (limit: {_MAX_DEPTH} levels)")
+        return ManifestProblem(FilePosition(file), f"tables are nested too deeply (limit: {_MAX_DEPTH} levels)")
     values = _stringify_dates(values)
     walk = TomlWalk(text)
     for _ in walk.leaves():
@@ -79,17 +79,17 @@ def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
 def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:
     position = _WHERE.search(message)
     lines = text.count("\n") + 1
-    place = FilePlace(file, int(position[1]), int(position[2])) if position else FilePlace(file, lines)
+    place = FilePosition(file, int(position[1]), int(position[2])) if position else FilePosition(file, lines)
     if text.split("\n")[place.line - 1].startswith(_CONFLICT):
         return ManifestProblem(place, "unresolved git merge conflict")
     return ManifestProblem(place, f"invalid TOML: {describe_toml_error(message)}")
 
 
-def _locate_offset(file: str, line_starts: list[int], at: int) -> FilePlace:
+def _locate_offset(file: str, line_starts: list[int], at: int) -> FilePosition:
     from bisect import bisect_right
 
     line = bisect_right(line_starts, at)
-    return FilePlace(file, line, at - line_starts[line - 1] + 1)
+    return FilePosition(file, line, at - line_starts[line - 1] + 1)
 
 
 def _stringify_dates(value: Any) -> Any:

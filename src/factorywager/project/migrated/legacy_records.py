@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...records.journal import KEY, PREVIOUS_KEY, SERVICE, Journal, Stage, encode_journal
-from .notes import LEGACY_SERVICE, MIGRATIONS, EntryNote, FileNote, FileTreatment
+from .notes import LEGACY_SERVICE, MIGRATIONS, EntryRecord, FileNote, FileTreatment
 
 if TYPE_CHECKING:
     from ...model import Info
@@ -96,9 +96,9 @@ def _convert_record(name: str, value: Secret) -> Secret:
 
 
 def _convert_journal(document: dict[str, Any]) -> Journal[FileNote]:
-    entries: list[list[EntryNote]] = [[] for _ in document["files"]]
+    entries: list[list[EntryRecord]] = [[] for _ in document["files"]]
     for each in document["entries"]:
-        entries[each.pop("file")].append(EntryNote(**each))
+        entries[each.pop("file")].append(EntryRecord(**each))
     files = tuple(
         FileNote(
             **file,

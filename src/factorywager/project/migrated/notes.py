@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ...stores.vault.store import VaultStore
 
 
-class EntryNote(NamedTuple):
+class EntryRecord(NamedTuple):
     """One value.
 
     Attributes:
@@ -70,7 +70,7 @@ class FileNote(NamedTuple):
     before: str
     after: str | None
     mode: int | None
-    entries: tuple[EntryNote, ...]
+    entries: tuple[EntryRecord, ...]
     begun: bool | None = False
     owner: tuple[int, int] | None = None  # not in records of earlier versions
     provider: str | None = None
@@ -102,7 +102,7 @@ def _encode(note: FileNote) -> dict[str, Any]:
 
 
 def _decode(document: dict[str, Any]) -> FileNote:
-    entries = tuple(EntryNote(**entry) for entry in document["entries"])
+    entries = tuple(EntryRecord(**entry) for entry in document["entries"])
     document.setdefault("begun", document["after"] is not None)  # not in records of earlier versions
     owner = document.get("owner")
     known = {"treatment": FileTreatment(document["treatment"]), "owner": None if owner is None else tuple(owner)}
@@ -209,22 +209,22 @@ def _to_bytes(text: str) -> bytes:
     return text.encode("utf-8", "surrogateescape")
 
 
-def original_name(number: int) -> str:
+def get_original_file_key(number: int) -> str:
     """The name under which a journal keeps its ``number``-th file as it was."""
     return f"file/{number}"
 
 
-def edited_name(number: int) -> str:
+def get_edited_file_key(number: int) -> str:
     """The name under which a journal keeps its ``number``-th file as a `PrecomputedEdit` leaves it."""
     return f"edited/{number}"
 
 
-def merged_name(number: int) -> str:
+def get_merged_file_key(number: int) -> str:
     """The name under which a journal keeps its ``number``-th file as undoing will leave it, if it was changed since."""
     return f"merged/{number}"
 
 
-def former_name(entry: str) -> str:
+def get_previous_value_key(entry: str) -> str:
     """The name under which a journal keeps the value that an entry had before it was overwritten."""
     return f"former/{entry}"
 

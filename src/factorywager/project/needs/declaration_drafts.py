@@ -71,7 +71,7 @@ class VariableDraft:
         self.is_secret: list[bool] = []  # by its values' looks
         self.optional: list[bool] = []  # by the programs that read it
         self.entry: Ref | None = None  # that has its value, if a reference stands in its place
-        self.may_stay_in: set[str] = set()  # the files that have its value, which may stay there unless it is a secret
+        self.setting_files: set[str] = set()  # files in which its value may stay, unless it is a secret
         self.files: list[str] = []  # that have its value in the clear
         self.files_with_value: set[str] = set()  # the files whose programs have a value, and no placeholder
         self.is_declared_elsewhere = False  # whether another tool's manifest has it
@@ -149,9 +149,9 @@ class DeclarationDrafts:
         """Record a plaintext value."""
         name = found.beside or found.key
         if file == _BASE_FILE:
-            draft.may_stay_in.add(_BASE_FILE)
+            draft.setting_files.add(_BASE_FILE)
         elif not example and parse_profile(file):
-            draft.may_stay_in.add(_PROFILE_FILE)
+            draft.setting_files.add(_PROFILE_FILE)
         if found.value and not example:
             draft.files.append(file)
         proposed = infer_type(name, found.value, example=example)
@@ -228,14 +228,14 @@ class DeclarationDrafts:
         return sorted({found for file in self.list_plaintext_files(self._drafts) if (found := parse_profile(file))})
 
     def build_declarations(
-        self, service: str | None, *, above: Sequence[str] = (), staying: Mapping[str, str] = MappingProxyType({})
+        self, service: str | None, *, above: Sequence[str] = (), file_sources: Mapping[str, str] = MappingProxyType({})
     ) -> dict[str, dict[str, Any]]:
         """The keys of each declaration.
 
         Args:
             service: the project's; ``None`` for the name's.
             above: variables that are declared elsewhere; those that have a value here are declared again.
-            staying: the sources that have what stays in files, with the files, the strongest first.
+            file_sources: the sources that have what stays in files, with the files, the strongest first.
         """
         found = {}
         for name, draft in self._drafts.items():
@@ -245,7 +245,7 @@ class DeclarationDrafts:
                     keys["own"] = True
                 if (required := self._infer_required(draft)) is not None:
                     keys["required"] = required
-                sources = [name for name, file in staying.items() if file in draft.may_stay_in]
+                sources = [name for name, file in file_sources.items() if file in draft.setting_files]
                 is_left = self._is_moved and draft.entry is None and _BASE_FILE in draft.files_with_value
                 if keys.get("secret") is False or is_left:
                     if sources and not is_dangerous(name) and _LOCAL_FILE not in draft.files_with_value:

@@ -71,7 +71,7 @@ def discover_variables(
     if not files:
         for each in find_env_reads(directory, on_skip, progress):
             if not each.project:
-                drafts.add_code_read(each.place, each.use)
+                drafts.add_code_read(each.place, each.read)
     return drafts
 
 

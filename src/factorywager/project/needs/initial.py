@@ -36,7 +36,7 @@ class InitialManifest(NamedTuple):
         path: absolute.
         project: its name.
         service: its entries' service; ``None`` if that follows from the name.
-        staying: the sources for values that stay in files, with the files.
+        file_sources: the sources for values that stay in files, with the files.
         declarations: the keys of each variable.
         places: the places where each was found.
         groups: rules over several of them.
@@ -48,7 +48,7 @@ class InitialManifest(NamedTuple):
     path: str
     project: str
     service: str | None
-    staying: Mapping[str, str]
+    file_sources: Mapping[str, str]
     declarations: Mapping[str, Mapping[str, Any]]
     places: Mapping[str, Sequence[str]]
     groups: Mapping[str, Any] = MappingProxyType({})
@@ -65,7 +65,7 @@ class InitialManifest(NamedTuple):
             if keys.get("required", True)
             and keys.get("secret") is False
             and "default" not in keys
-            and not self.staying.keys().isdisjoint(keys.get("chain", ()))
+            and not self.file_sources.keys().isdisjoint(keys.get("chain", ()))
         ]
 
     @property
@@ -83,7 +83,7 @@ class InitialManifest(NamedTuple):
         if profiles:
             parts.append("".join(f'[profiles.{format_toml_key(name)}]\ninherits = ["default"]\n' for name in profiles))
         used_sources = {source for keys in self.declarations.values() for source in keys.get("chain", ())}
-        for source, file in self.staying.items():
+        for source, file in self.file_sources.items():
             if source in used_sources:
                 parts.append(
                     f"# Values that are not in the store are read from {file}.\n[sources.{source}]\nkind = "
@@ -140,7 +140,7 @@ def build_initial_manifest(
     last = "" if service == DEFAULT_SERVICE else (service or "").rpartition("/")[2].rpartition(".")[2]
     name = _INVALID_CHARACTERS.sub("-", last or os.path.basename(directory)).strip("-") or "project"
     sources = list_dotenv_sources("" if above is None else f"{name}-")
-    declarations = drafts.build_declarations(service or name, above=above or (), staying=sources)
+    declarations = drafts.build_declarations(service or name, above=above or (), file_sources=sources)
     files = drafts.list_plaintext_files(each for each, keys in declarations.items() if keys.get("secret", True))
     has_team = os.path.isfile(os.path.join(directory, TEAM_FILE))
     places = drafts.list_places()

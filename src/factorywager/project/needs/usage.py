@@ -50,12 +50,12 @@ class LocatedRead(NamedTuple):
     """
 
     file: str
-    use: EnvRead
+    read: EnvRead
     project: str = ""
 
     @property
     def place(self) -> str:
-        return f"{self.file}:{self.use.line}"
+        return f"{self.file}:{self.read.line}"
 
 
 def find_env_reads(
@@ -134,7 +134,7 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     if is_included or is_compose(name):
         if len(raw) > _MAX_BYTES:
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
-        yield from compose.uses(decode_yaml(raw), name)
+        yield from compose.find_reads(decode_yaml(raw), name)
         return
     if len(raw) > _MAX_BYTES or b"\0" in raw[:1024]:
         return
@@ -197,7 +197,7 @@ def compare_with_code(manifest: Manifest, directory: str, progress: OnProgress =
     by_name: dict[str, list[LocatedRead]] = {}
     skipped: dict[str, FactoryWagerError] = {}
     for each in find_env_reads(directory, skipped.__setitem__, progress):
-        by_name.setdefault(each.use.name, []).append(each)
+        by_name.setdefault(each.read.name, []).append(each)
     known = _list_known_variables(manifest)
     undeclared = [
         UndeclaredUse(name, direct_uses)

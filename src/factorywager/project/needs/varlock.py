@@ -46,16 +46,16 @@ class _Item(NamedTuple):
     """One variable of the schema.
 
     Attributes:
-        above: the lines of the comment above it, without their marks.
+        comment_lines: the lines of the comment above it, without their marks.
         value: as it is written.
-        said: its decorators.
+        decorators: its decorators.
     """
 
     name: str
     line: int
-    above: list[str]
+    comment_lines: list[str]
     value: str
-    said: Mapping[str, str]
+    decorators: Mapping[str, str]
 
 
 def read_varlock(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
@@ -170,7 +170,7 @@ def _find_secrets(items: list[_Item], default: str) -> set[str]:
 
 
 def _is_secret(item: _Item, *, by_default: bool) -> bool:
-    decorators = item.said
+    decorators = item.decorators
     if any(name.lower() == "sensitive" for name in decorators):
         return decorators.get("sensitive") != "false" or "public" in decorators
     if "public" in decorators:
@@ -181,8 +181,8 @@ def _is_secret(item: _Item, *, by_default: bool) -> bool:
 
 def _build_keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
     keys: dict[str, Any] = {}
-    decorators = item.said
-    about = " ".join(line for line in item.above if line and not line.startswith("@"))
+    decorators = item.decorators
+    about = " ".join(line for line in item.comment_lines if line and not line.startswith("@"))
     if about:
         keys["about"] = about
     docs = _unquote(decorators.get("docs", "").rpartition(",")[2])

@@ -142,7 +142,7 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
 
     def serve() -> None:
         try:
-            _accept_readers(session, options, pipe, snapshot.remarks)
+            _accept_readers(session, options, pipe, snapshot.warnings)
         finally:
             if not ended.is_set():  # the process that waits for readers was killed, or has failed
                 lost.set()
@@ -164,7 +164,7 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
 
 def _announce(session: Session, options: Options, snapshot: _Snapshot) -> None:
     message = f"serving {options.path}; press Ctrl-C to stop"
-    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.remarks]))
+    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.warnings]))
     if not snapshot.text:
         from .export import explain_empty_export
 
@@ -215,12 +215,12 @@ class _Snapshot(NamedTuple):
     """The values as they are at one moment.
 
     Attributes:
-        remarks: about values that some readers misread.
+        warnings: about values that some readers misread.
         paths: the files that they depend on.
     """
 
     text: str
-    remarks: Sequence[str]
+    warnings: Sequence[str]
     paths: Sequence[str]
 
     def __repr__(self) -> str:

@@ -64,7 +64,7 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     manager = MANAGERS[options.format]
     exportable, skipped = _split_exportable(session, manager)
     text = manager.write(exportable)
-    altered = [(Ref(each.service, each.name), how) for each in exportable if (how := manager.alters(each))]
+    altered = [(Ref(each.service, each.name), how) for each in exportable if (how := manager.explain_change(each))]
     if options.output is None:
         return _build_result(session, None, len(exportable), skipped, altered, text.removesuffix("\n"))
     write_output(options, text)
@@ -83,7 +83,7 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
         except CorruptError:
             skipped.append((ref, f"the value is binary, and {manager.title} only supports text"))
         else:
-            if why := manager.refuses(entry):
+            if why := manager.explain_rejection(entry):
                 skipped.append((ref, why))
             else:
                 exportable.append(entry)

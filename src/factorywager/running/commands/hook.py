@@ -108,10 +108,10 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
     loaded = state.list_still_set(os.environ, key)
-    previous = {name: value for name, value in state.former(key).items() if name in loaded}
+    previous = {name: value for name, value in state.decrypt_former_values(key).items() if name in loaded}
     text = hook.unload(loaded) + hook.restore(previous)
     if state.sealed is not None:
-        text += hook.withdraw(name for name in loaded if name not in previous)
+        text += hook.unexport(name for name in loaded if name not in previous)
     fresh = HookState()
     if project is not None:
         own_variables = {name: value for name, value in os.environ.items() if name not in loaded} | previous

@@ -121,11 +121,11 @@ def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot
     from ...model.reference import is_reference
     from ...model.reference import parse as parse_reference
 
-    variables = list(dict.fromkeys(slot.wanted for slot in slots if not is_reference(slot.wanted)))
+    variables = list(dict.fromkeys(slot.target for slot in slots if not is_reference(slot.target)))
     session.allow_protected()
-    session.unlocker.announce(lambda: [parse_reference(slot.wanted).ref for slot in slots if is_reference(slot.wanted)])
+    session.unlocker.announce(lambda: [parse_reference(slot.target).ref for slot in slots if is_reference(slot.target)])
     values = _resolve_variables(session, options, slots, variables) if variables else {}
-    return values | _resolve_references(session, options, [slot for slot in slots if is_reference(slot.wanted)])
+    return values | _resolve_references(session, options, [slot for slot in slots if is_reference(slot.target)])
 
 
 def _resolve_variables(
@@ -139,31 +139,31 @@ def _resolve_variables(
     manifest = current.project(session).manifest
     known = list_deliverable(manifest, "get", options.scope)
     known += current.resolver(session).list_settings() if options.scope is None else ()
-    unknown = [slot for slot in slots if slot.wanted in variables and slot.wanted not in known]
+    unknown = [slot for slot in slots if slot.target in variables and slot.target not in known]
     if unknown:
         where = "factorywager.toml" if options.scope is None else f"scope {options.scope} of factorywager.toml"
         withheld = {name: each for name, each in manifest.declarations.items() if not each.reaches("get")}
         raise NotFoundError(
             "\n  ".join(
-                f"{_format_position(options, slot)}: {slot.wanted} is not "
+                f"{_format_position(options, slot)}: {slot.target} is not "
                 + (
                     f"allowed in files (deliver = {each.delivery!r})"
-                    if (each := withheld.get(slot.wanted))
+                    if (each := withheld.get(slot.target))
                     else f"declared in {where}"
                 )
                 for slot in unknown
             ),
-            hint=next(filter(None, (suggest_similar(slot.wanted, known) for slot in unknown)), None),
+            hint=next(filter(None, (suggest_similar(slot.target, known) for slot in unknown)), None),
         )
     resolver = current.resolver(session)
     found = session.run(resolver.read_variables(variables))
     resolver.require(found)
     values = reveal_and_wipe(found) | collect_blanks(resolver, found)
     for slot in slots:
-        if slot.wanted in variables and slot.wanted not in values:
-            why = resolver.dotenv.explain_absence(slot.wanted)
+        if slot.target in variables and slot.target not in values:
+            why = resolver.dotenv.explain_absence(slot.target)
             raise NotFoundError(
-                f"{_format_position(options, slot)}: {slot.wanted} has no value{f'; {why}' if why else ''}"
+                f"{_format_position(options, slot)}: {slot.target} has no value{f'; {why}' if why else ''}"
             )
     return values
 
@@ -172,18 +172,18 @@ def _resolve_references(session: Session, options: Options, slots: list[Template
     from ...model.reference import parse as parse_reference
     from ...project.sources.bulk import read_references
 
-    wanted = {slot.wanted: parse_reference(slot.wanted) for slot in slots}
+    wanted = {slot.target: parse_reference(slot.target) for slot in slots}
     answer = session.run(read_references(session.operations, wanted.values()))
     values = {}
     for slot in slots:
-        reference = wanted[slot.wanted]
+        reference = wanted[slot.target]
         if reference in answer.failures:
             raise answer.failures[reference]
         if reference not in answer.values:
             raise NotFoundError(
                 f"{_format_position(options, slot)}: secret not found: {reference.ref}", store=session.store
             )
-        values[slot.wanted] = answer.values[reference].reveal()
+        values[slot.target] = answer.values[reference].reveal()
     return values
 
 

@@ -94,6 +94,6 @@ def _escape_value(name: str, value: str) -> str:
 
 
 EXPORTS: Final = (
-    ExportFormat("dotenv", "a .env file", _write_dotenv, doubt=_find_caveat),
+    ExportFormat("dotenv", "a .env file", _write_dotenv, find_caveat=_find_caveat),
     ExportFormat("dotenv-expand", "a .env file for Next.js, Vite and Bun, which expand `$NAME`", _write_expanding),
 )

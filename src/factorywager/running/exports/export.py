@@ -25,14 +25,14 @@ class ExportFormat(NamedTuple):
         summary: one clause, for help and the reference.
         write: the text that sets the variables.
         unset: the text that unsets them; ``None`` if the form has none.
-        doubt: the readers that misread a value, and a way out, as a clause; ``None`` if they agree.
+        find_caveat: the readers that misread a value, and a way out, as a clause; ``None`` if they agree.
     """
 
     name: str
     summary: str
     write: Callable[[Mapping[str, str]], str]
     unset: Callable[[Iterable[str]], str] | None = None
-    doubt: Callable[[str], str | None] = _find_no_caveat
+    find_caveat: Callable[[str], str | None] = _find_no_caveat
 
     def select_supported(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
         """The variables that a reader can have, and remarks about the others and about values in doubt."""
@@ -43,7 +43,7 @@ class ExportFormat(NamedTuple):
             remarks.append(f"in zsh only: {describe_reserved(zsh_reserved, 'zsh')}")
         caveats: dict[str, list[str]] = {}
         for name, value in supported.items():
-            if (caveat := self.doubt(value)) is not None:
+            if (caveat := self.find_caveat(value)) is not None:
                 caveats.setdefault(caveat, []).append(name)
         return supported, [*remarks, *(f"{', '.join(names)}: {caveat}" for caveat, names in caveats.items())]
 

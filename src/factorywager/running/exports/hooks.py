@@ -167,22 +167,22 @@ class ShellHook(NamedTuple):
 
     Attributes:
         script: for its start-up file; ``PROGRAM`` is the program's path.
-        quoted: writes a text so that the shell reads it unchanged.
+        quote: writes a text so that the shell reads it unchanged.
         load: sets variables, and keeps their former values.
         unload: restores the former values that this shell has, and removes the other variables.
         restore: exports these former values, unless the shell has restored them.
-        withdraw: stops exporting variables that were not exported before.
+        unexport: stops exporting variables that were not exported before.
         watch: notes the files to look at.
         state: exports the state, or removes it.
         end: stands behind everything else, where the shell goes on after Ctrl-C.
     """
 
     script: str
-    quoted: Callable[[str], str]
+    quote: Callable[[str], str]
     load: Callable[[Mapping[str, str]], str]
     unload: Callable[[Iterable[str]], str]
     restore: Callable[[Mapping[str, str]], str]
-    withdraw: Callable[[Iterable[str]], str]
+    unexport: Callable[[Iterable[str]], str]
     watch: Callable[[WatchedFiles], str]
     state: Callable[[str | None], str]
     end: str = ""
@@ -192,16 +192,16 @@ class _ShellTemplates(NamedTuple):
     """The texts of a shell whose hook evaluates them; ``%(name)s`` and the like are replaced, each value quoted.
 
     Attributes:
-        between: stands between the files of a list.
+        separator: stands between the files of a list.
         state, no_state: as ``load`` and ``unload``, for a variable that only this program sets.
     """
 
-    quoted: Callable[[str], str]
-    between: str
+    quote: Callable[[str], str]
+    separator: str
     load: str
     unload: str
     restore: str
-    withdraw: str
+    unexport: str
     watch: str
     state: str
     no_state: str
@@ -214,7 +214,7 @@ _BASH_TEMPLATES: Final = _ShellTemplates(
     unload="if [[ -n ${_factorywager_before_%(name)s+x} ]]; then export %(name)s=$_factorywager_before_%(name)s; "
     "unset _factorywager_before_%(name)s; else unset %(name)s; fi",
     restore="[[ -n ${%(name)s+x} ]] || export %(name)s=%(value)s",
-    withdraw="[[ -z ${%(name)s+x} ]] || export -n %(name)s",
+    unexport="[[ -z ${%(name)s+x} ]] || export -n %(name)s",
     watch="""\
 _factorywager_stamp=%(stamp)s
 _factorywager_files=(%(files)s)
@@ -227,7 +227,7 @@ _factorywager_absent=(%(absent)s)
 # with `typeset -g`, as zsh warns of a function that makes a global variable (`warn_create_global`); bash 3.2 lacks it
 _ZSH_TEMPLATES: Final = _BASH_TEMPLATES._replace(
     load=_BASH_TEMPLATES.load.replace("|| _factory", "|| typeset -g _factory"),
-    withdraw="[[ -z ${%(name)s+x} ]] || typeset -g +x %(name)s",
+    unexport="[[ -z ${%(name)s+x} ]] || typeset -g +x %(name)s",
 )
 
 _FISH_TEMPLATES: Final = _ShellTemplates(
@@ -237,7 +237,7 @@ _FISH_TEMPLATES: Final = _ShellTemplates(
     unload="if set -q _factorywager_before_%(name)s; set -gx %(name)s $_factorywager_before_%(name)s; "
     "set -e _factorywager_before_%(name)s; else; set -e %(name)s; end",
     restore="set -q %(name)s; or set -gx %(name)s %(value)s",
-    withdraw="set -q %(name)s; and set -gu %(name)s $%(name)s",
+    unexport="set -q %(name)s; and set -gu %(name)s $%(name)s",
     watch="""\
 set -g _factorywager_stamp %(stamp)s
 set -g _factorywager_files %(files)s
@@ -255,7 +255,7 @@ _POWERSHELL_TEMPLATES: Final = _ShellTemplates(
     # an assignment of `$null` removes a variable
     unload="$env:%(name)s = $global:_factorywager_before['%(name)s']; $global:_factorywager_before.Remove('%(name)s')",
     restore="if ($null -eq $env:%(name)s) { $env:%(name)s = %(value)s }",
-    withdraw="",  # every variable of the environment is exported
+    unexport="",  # every variable of the environment is exported
     # the stamp is named after the parent process, which on Windows is a new launcher each time
     watch="""\
 $_factorywager_stamp = Get-Item -LiteralPath ('FileSystem::' + %(stamp)s) -Force
@@ -271,13 +271,13 @@ $global:_factorywager_absent = @(%(absent)s)
 
 def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
     """The hook of a shell that evaluates what the program prints."""
-    quote = templates.quoted
+    quote = templates.quote
 
     def render(text: str, values: Mapping[str, str]) -> str:
         return join_lines(text % {"name": name, "value": quote(value)} for name, value in values.items())
 
     def files(paths: Sequence[str]) -> str:
-        return templates.between.join(map(quote, paths))
+        return templates.separator.join(map(quote, paths))
 
     return ShellHook(
         script,
@@ -285,7 +285,7 @@ def _build_eval_hook(script: str, templates: _ShellTemplates) -> ShellHook:
         load=lambda values: render(templates.load, values),
         unload=lambda names: join_lines(templates.unload % {"name": name} for name in names),
         restore=lambda values: render(templates.restore, values),
-        withdraw=lambda names: join_lines(templates.withdraw % {"name": name} for name in names if templates.withdraw),
+        unexport=lambda names: join_lines(templates.unexport % {"name": name} for name in names if templates.unexport),
         watch=lambda watched: (
             templates.watch
             % {"stamp": quote(watched.stamp), "files": files(watched.files), "absent": files(watched.absent)}
@@ -317,7 +317,7 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
         load=lambda values: join_lines(f"export {name}={quote_sh(value)}" for name, value in values.items()),
         unload=lambda names: "",
         restore=lambda values: "",
-        withdraw=lambda names: "",
+        unexport=lambda names: "",
         watch=lambda watched: join_lines(f"watch_file {quote_sh(path)}" for path in (*watched.files, *watched.absent)),
         state=lambda text: "",
     ),
@@ -327,7 +327,7 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
         load=lambda values: _format_step("load", dict(values)),
         unload=lambda names: _format_step("unload", list(names)),
         restore=lambda values: _format_step("restore", dict(values)) if values else "",
-        withdraw=lambda names: "",
+        unexport=lambda names: "",
         watch=lambda watched: _format_step("watch", watched._asdict()),
         state=lambda text: _format_step("state", text or ""),
         end='{"done": true}\n',
@@ -338,4 +338,4 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
 def build_hook_script(shell: str, program: str) -> str:
     """The code for the start-up file of a shell."""
     hook = HOOKS[shell]
-    return hook.script.replace("PROGRAM", hook.quoted(program))
+    return hook.script.replace("PROGRAM", hook.quote(program))

@@ -50,15 +50,15 @@ class PasswordManager(NamedTuple):
         title: the program's name.
         suffix: of the files that it imports.
         write: the file's text.
-        refuses: why it cannot have an entry, as a clause; ``None`` if it can.
-        alters: how it would show an entry differently, as a clause; ``None`` if it shows the entry as it is.
+        explain_rejection: why it cannot have an entry, as a clause; ``None`` if it can.
+        explain_change: how it would show an entry differently, as a clause; ``None`` if it shows the entry as it is.
     """
 
     title: str
     suffix: str
     write: Callable[[Sequence[ExportedEntry]], str]
-    refuses: Callable[[ExportedEntry], str | None]
-    alters: Callable[[ExportedEntry], str | None]
+    explain_rejection: Callable[[ExportedEntry], str | None]
+    explain_change: Callable[[ExportedEntry], str | None]
 
 
 def _group_by_service(entries: Sequence[ExportedEntry]) -> Mapping[str, list[ExportedEntry]]:

@@ -33,7 +33,7 @@ def find_bundler_uses(source: SourceFile) -> list[LoaderUse]:
 
 
 def _bundles_environment(source: SourceFile) -> bool:
-    if source.has(r"EnvironmentPlugin\(\s*[\"']all[\"']\s*\)"):  # vite-plugin-environment
+    if source.contains(r"EnvironmentPlugin\(\s*[\"']all[\"']\s*\)"):  # vite-plugin-environment
         return True
     is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))
     for value in source.find_after(f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES, ",;\n"):

@@ -71,12 +71,12 @@ def may_load(language: str, raw: bytes) -> bool:
 def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:
     """The loaders that a source file calls.  A use without paths is a library that is imported but loads no file."""
     uses = [LoaderUse(loader, source.path, paths) for loader, paths in _FINDERS[language](source)]
-    if language != "node" and source.has(_OVERRIDES):
+    if language != "node" and source.contains(_OVERRIDES):
         known = [use for use in uses if not LOADERS[use.loader].overrides]
         uses += [use._replace(caveat=_OVERRIDDEN) for use in known]
         uses += [use._replace(caveat=_UNEXPANDED) for use in known if not LOADERS[use.loader].expands]
     if any(use.paths for use in uses):
-        if not source.has(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
+        if not source.contains(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
             calls = [
                 *source.find_calls(_FILE_CALLS),
                 *re.findall(r"(?m)^(.{0,200})\.(?:read|write)_text\(", source.text),
@@ -84,12 +84,12 @@ def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:
             uses.append(
                 LoaderUse(UNKNOWN, source.path, tuple(path for call in calls for path in source.locate_named(call)))
             )
-    elif language == "node" and source.has(r"""\bBun\.\w|from ["']bun[:"']"""):
-        uses.append(LoaderUse("bun", source.path, join_paths(source.project, STANDARD_FILES), weak=True))
-    elif not uses and not is_test_file(source.path) and source.has(_IMPORTS_DOTENV):
+    elif language == "node" and source.contains(r"""\bBun\.\w|from ["']bun[:"']"""):
+        uses.append(LoaderUse("bun", source.path, join_paths(source.project, STANDARD_FILES), is_guess=True))
+    elif not uses and not is_test_file(source.path) and source.contains(_IMPORTS_DOTENV):
         usual = {"node": "dotenv", "python": "python-dotenv", "ruby": "ruby-dotenv"}.get(language, UNKNOWN)
-        loader = usual if source.has(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
-        uses.append(LoaderUse(loader, source.path, source.locate_argument(""), weak=True))
+        loader = usual if source.contains(r"""(?:from|import|require)[ (]+["']?dotenv["'\s]""") else UNKNOWN
+        uses.append(LoaderUse(loader, source.path, source.locate_argument(""), is_guess=True))
     return uses + (find_bundler_uses(source) if language == "node" else [])
 
 
@@ -120,7 +120,7 @@ def _locate_option(source: SourceFile, arguments: str, name: str) -> tuple[str, 
 def _find_bindings(source: SourceFile, module: str, function: str) -> str | None:
     """A pattern for the calls of a module's function, under any name; ``None`` if the module is not imported."""
     quoted = rf"""["'](?:npm:|[^"'\n]{{0,200}}node_modules/)?(?:{module})["']"""
-    if not source.has(rf"(?:from|import|require)\s*\(?\s*{quoted}"):
+    if not source.contains(rf"(?:from|import|require)\s*\(?\s*{quoted}"):
         return None
     names = [rf"{quoted}\s*\)+\s*\.(?:default\.)?(?:{function})", rf"(?i:dotenv\w*)\.(?:{function})"]
     binding = (
@@ -134,7 +134,7 @@ def _find_bindings(source: SourceFile, module: str, function: str) -> str | None
 
 
 def _find_node(source: SourceFile) -> _LoaderCalls:
-    expands = source.has(r"""["']dotenv-expand["']""")
+    expands = source.contains(r"""["']dotenv-expand["']""")
     plain = "dotenv-expand" if expands else "dotenv"
     for found in re.finditer(r"""["'](@dotenvx/dotenvx|dotenv(?:-\w+)?)/(?:config|load)(?:\.js)?["']""", source.text):
         if found[1] == "dotenv-flow":
@@ -146,7 +146,7 @@ def _find_node(source: SourceFile) -> _LoaderCalls:
     if calls := _find_bindings(source, family, "config|configDotenv|load"):
         for arguments in source.find_calls(calls):
             loader = "dotenv-override" if _is_on(arguments, "override") else plain
-            if _read_option(arguments, "processEnv") or (not expands and source.has(r"\.parsed\b|\{ *parsed\b")):
+            if _read_option(arguments, "processEnv") or (not expands and source.contains(r"\.parsed\b|\{ *parsed\b")):
                 loader = plain if expands else "dotenv-parse"
             yield loader, _locate_option(source, arguments, "path")
         for arguments in source.find_calls(_find_bindings(source, family, "parse") or ""):
@@ -164,9 +164,9 @@ def _find_node(source: SourceFile) -> _LoaderCalls:
 
 def _find_node_frameworks(source: SourceFile) -> _LoaderCalls:
     for arguments in source.find_calls(r"\bloadEnvFile"):
-        if source.has(r"process\.loadEnvFile|[\"'](?:node:)?process[\"']"):
+        if source.contains(r"process\.loadEnvFile|[\"'](?:node:)?process[\"']"):
             yield "node", source.locate_argument(arguments) if arguments.strip() else source.locate_default(".env")
-    if source.has(r"\bparseEnv\(") and source.has(r"[\"'](?:node:)?util[\"']"):
+    if source.contains(r"\bparseEnv\(") and source.contains(r"[\"'](?:node:)?util[\"']"):
         yield "dotenv-parse", source.locate_named(source.text, 0)
     for arguments in source.find_calls(r"ConfigModule\.forRoot"):
         loader = "dotenv-expand" if _is_on(arguments, "expandVariables") else "dotenv"
@@ -175,13 +175,13 @@ def _find_node_frameworks(source: SourceFile) -> _LoaderCalls:
     if "@next/env" in source.text:
         for arguments in source.find_calls("loadEnvConfig"):
             yield "next", _locate_all(source, read_expression(arguments, 0, ","), STANDARD_FILES)
-    if source.has(r"[\"'](?:vite|vitest/config|astro/config)[\"']") or "vite.config" in source.path:
+    if source.contains(r"[\"'](?:vite|vitest/config|astro/config)[\"']") or "vite.config" in source.path:
         folders = [read_expression(call.partition(",")[2], 0, ",") for call in source.find_calls(r"\bloadEnv")]
         for folder in (*folders, *filter(None, [_read_option(source.text, "envDir")])):
             yield "vite", _locate_all(source, folder, MODE_FILES)
-    if source.has(r"[\"'](?:@fastify/env|env-schema)[\"']") and _is_on(source.text, "dotenv"):
+    if source.contains(r"[\"'](?:@fastify/env|env-schema)[\"']") and _is_on(source.text, "dotenv"):
         yield "dotenv-expand" if _is_on(source.text, "expandEnv") else "dotenv", source.locate_argument("")
-    if source.has(r"[\"']dotenv-webpack[\"']"):
+    if source.contains(r"[\"']dotenv-webpack[\"']"):
         loader = "dotenv" if _is_on(source.text, "systemvars") else "dotenv-parse"
         yield loader, source.locate_argument("")
 
@@ -201,7 +201,7 @@ def _locate_python(source: SourceFile, arguments: str, default: tuple[str, ...])
 
 def _find_python(source: SourceFile) -> _LoaderCalls:
     upward = source.tree.find_upward(source.folder)
-    if source.has(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
+    if source.contains(r"\b(?:from|import) +(?:\w+, *)*dotenv\b"):
         alias = re.search(r"load_dotenv as (\w+)", source.text)
         for arguments in source.find_calls(rf"\b(?:load_dotenv|read_dotenv{f'|{alias[1]}' if alias else ''})"):
             loader = "python-dotenv-override" if _is_on(arguments, "override") else "python-dotenv"
@@ -216,12 +216,12 @@ def _find_python(source: SourceFile) -> _LoaderCalls:
 
 def _find_python_settings(source: SourceFile) -> _LoaderCalls:
     upward = source.tree.find_upward(source.folder)
-    if source.has(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
+    if source.contains(r"BaseSettings|SettingsConfigDict|\b_env_file\b"):
         yield "pydantic-settings", ()
         for value in source.find_after(r"""(?<![a-z])env_file["']?(?:: *[\w |]+(?==))? *[:=]\s*+(?!None)""", ",\n"):
             yield "pydantic-settings", _locate_python(source, value, upward)
-    environs = source.has(r"\b(?:from|import) environs\b")
-    if source.has(r"(?m)^[ \t]*(?:from environ import|import (?:\w+, *)*environ\b)"):
+    environs = source.contains(r"\b(?:from|import) environs\b")
+    if source.contains(r"(?m)^[ \t]*(?:from environ import|import (?:\w+, *)*environ\b)"):
         yield "django-environ", ()
     for arguments in source.find_calls(r"\.read_env"):
         if environs:
@@ -234,7 +234,7 @@ def _find_python_settings(source: SourceFile) -> _LoaderCalls:
                     source, arguments, source.tree.find_first([source.folder, *source.working_folders], ".env")
                 ),
             )
-    if source.has(r"\b(?:from|import) decouple\b"):
+    if source.contains(r"\b(?:from|import) decouple\b"):
         named = [path for call in source.find_calls("RepositoryEnv") for path in source.locate_argument(call)]
         yield "python-decouple", tuple(named) or upward
     if "starlette.config" in source.text:
@@ -260,7 +260,7 @@ def _find_php(source: SourceFile) -> _LoaderCalls:
 
 
 def _find_ruby(source: SourceFile) -> _LoaderCalls:
-    if source.has(r"""["']dotenv/(?:load|tasks)["']"""):
+    if source.contains(r"""["']dotenv/(?:load|tasks)["']"""):
         yield "ruby-dotenv", source.locate_default(".env")
     # `parse`, like godotenv's `Read`, only returns what the file has.
     for loader, calls in (("ruby-dotenv", "load|overload|overwrite"), (UNKNOWN, "parse")):
@@ -281,9 +281,9 @@ def _find_go(source: SourceFile) -> _LoaderCalls:
             yield loader, source.locate_argument(arguments) if arguments else source.locate_default(".env")
     if "spf13/viper" in source.text:
         # Unmarshal sees only the keys that the file has, and with a prefix Viper looks for other variables.
-        needs_file = source.has(r"(?<!json)(?<!yaml)\.Unmarshal(?:Exact)?\(|\.SetEnvPrefix\(")
+        needs_file = source.contains(r"(?<!json)(?<!yaml)\.Unmarshal(?:Exact)?\(|\.SetEnvPrefix\(")
         yield "viper" if needs_file else "viper-env", ()
-        loader = "viper-env" if source.has(r"\.AutomaticEnv\(") else "viper"
+        loader = "viper-env" if source.contains(r"\.AutomaticEnv\(") else "viper"
         for arguments in source.find_calls(r"\.SetConfigFile"):
             yield loader, source.locate_named(arguments) or source.locate_named(source.text, 0)
         for stem in re.findall(r'\.SetConfigName\("([\w.-]*)"\)', source.text):
@@ -293,8 +293,8 @@ def _find_go(source: SourceFile) -> _LoaderCalls:
 
 
 def _find_rust(source: SourceFile) -> _LoaderCalls:
-    if source.has(r"\bdotenvy?(?:::|\(\))"):
-        if source.has(r"\bdotenv(?:_override|_iter)?\(\)"):
+    if source.contains(r"\bdotenvy?(?:::|\(\))"):
+        if source.contains(r"\bdotenv(?:_override|_iter)?\(\)"):
             yield "dotenvy", source.tree.find_upward(source.project)
         for arguments in source.find_calls(r"\bfrom_(?:filename|path)\w*"):
             yield "dotenvy", source.locate_named(arguments)

@@ -80,14 +80,14 @@ def _find_service_uses(tree: RepositoryTree, path: str, service: Mapping[str, An
         if paths := tuple(each for each in _locate(folder, [source]) if each not in env_files):
             yield LoaderUse("", path, paths, _MOUNTED)
         elif source.startswith(".") and not env_files and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
-            yield LoaderUse("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, weak=True)
+            yield LoaderUse("", path, join_paths(folder, [f"{source}/.env"]), _MOUNTED, is_guess=True)
     build = service.get("build")
     if build and not env_files and _DEFAULT_COMPOSE.fullmatch(os.path.basename(path)):
         options = build if isinstance(build, dict) else {"context": build}
         [context] = join_paths(folder, [_expand(options.get("context") or ".")])
         [dockerfile] = join_paths(context, [_expand(options.get("dockerfile") or "Dockerfile")])
         if context in tree.folders and _copies_dotenv(tree, context, dockerfile):
-            yield LoaderUse("", dockerfile, join_paths(context, [".env"]), _COPIED, weak=True)
+            yield LoaderUse("", dockerfile, join_paths(context, [".env"]), _COPIED, is_guess=True)
 
 
 def _copies_dotenv(tree: RepositoryTree, context: str, dockerfile: str) -> bool:

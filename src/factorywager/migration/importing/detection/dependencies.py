@@ -95,14 +95,14 @@ class PackageManifest(NamedTuple):
     Attributes:
         folder: the project that it describes.
         name: the name by which other packages of the repository depend on it.
-        needs: the version of each dependency, where it matters; otherwise empty text.
+        dependencies: the version of each dependency, where it matters; otherwise empty text.
         scripts: the commands that it defines.
     """
 
     path: str
     folder: str
     language: str
-    needs: Mapping[str, str]
+    dependencies: Mapping[str, str]
     name: str = ""
     scripts: tuple[str, ...] = ()
 
@@ -152,7 +152,7 @@ def _read_json(tree: RepositoryTree, path: str) -> PackageManifest:
 
 def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Iterator[LoaderUse]:
     """The loaders that run without a call in the project's code."""
-    folder, needs = package.folder, package.needs
+    folder, needs = package.folder, package.dependencies
     files = tree.folders.get(folder, [])
     if package.language == "node":  # in a workspace, the dependency may be listed only at the root
         started = re.findall(
@@ -178,7 +178,7 @@ def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Itera
 
 def _find_node_tool_uses(package: PackageManifest, files: list[str]) -> Iterator[LoaderUse]:
     """The tools whose files depend on their version or configuration."""
-    needs = package.needs
+    needs = package.dependencies
     version = re.search(r"\d+", needs.get("prisma") or needs.get("@prisma/client") or "7")
     if version is None or int(version[0]) < 7:  # Prisma 7 loads no file
         yield _make_use(package, "dotenv-expand", (".env", "prisma/.env"))
@@ -214,10 +214,10 @@ def find_library_uses(package: PackageManifest, called: Collection[str], has_cod
         return
     # Beside a framework that loads the file, a library that the code never calls is a leftover.
     frameworks = _FRAMEWORKS.get(package.language, {})
-    weak = has_code and any(name in package.needs for name in frameworks)
-    for name in package.needs:
+    is_guess = has_code and any(name in package.dependencies for name in frameworks)
+    for name in package.dependencies:
         if name not in table:
             if "dotenv" in name.lower() and name not in frameworks and not name.startswith(("@types/", "eslint")):
-                yield LoaderUse(UNKNOWN, package.path, join_paths(package.folder, _ONLY_DOTENV), weak=True)
-        elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.needs.keys()):
-            yield LoaderUse(table[name][0], package.path, join_paths(package.folder, table[name][1]), weak=weak)
+                yield LoaderUse(UNKNOWN, package.path, join_paths(package.folder, _ONLY_DOTENV), is_guess=True)
+        elif not (name == "dotenv" and {"dotenv-expand", "dotenv-cli"} & package.dependencies.keys()):
+            yield LoaderUse(table[name][0], package.path, join_paths(package.folder, table[name][1]), is_guess=is_guess)

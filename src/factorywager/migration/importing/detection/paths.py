@@ -91,7 +91,7 @@ class SourceFile:
         for found in islice(re.finditer(pattern, self.text), _MAX_MATCHES):
             yield read_expression(self.text, found.end(), ends)
 
-    def has(self, pattern: str) -> bool:
+    def contains(self, pattern: str) -> bool:
         """Whether a pattern occurs in the code."""
         return re.search(pattern, self.text) is not None
 

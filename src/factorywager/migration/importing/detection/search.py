@@ -40,7 +40,7 @@ def find_uses(tree: RepositoryTree) -> list[LoaderUse]:
         uses = [use._replace(loader="viper") if use.loader == "viper-env" else use for use in uses]
     called: dict[str, set[str]] = defaultdict(set)
     for use in uses:
-        if not use.weak and (use.paths or use.evidence.rpartition(".")[2] in LANGUAGES):
+        if not use.is_guess and (use.paths or use.evidence.rpartition(".")[2] in LANGUAGES):
             for folder in tree.list_parents(os.path.dirname(use.evidence)):
                 called[folder].add(use.loader)
     coded = {
@@ -93,7 +93,7 @@ def _share_with_dependents(
                 path for path in use.paths if os.path.dirname(path) == library.folder and not tree.has_dotenv(path)
             ]
             for app in packages:
-                if library.name in app.needs:
+                if library.name in app.dependencies:
                     shared.append(use._replace(paths=join_paths(app.folder, map(os.path.basename, library_paths))))
     return shared
 

@@ -49,14 +49,14 @@ class LoaderUse(NamedTuple):
         loader: a key of `LOADERS`; empty for a caveat about whichever loader reads the file.
         evidence: the file that shows it, absolute.
         paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
-        weak: whether it is a guess that better evidence replaces.
+        is_guess: whether it is a guess that better evidence replaces.
     """
 
     loader: str
     evidence: str
     paths: tuple[str, ...]
     caveat: Caveat | None = None
-    weak: bool = False
+    is_guess: bool = False
 
 
 def is_project_file(name: str) -> bool:

@@ -29,7 +29,7 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
     """
     pattern, optional_pattern = re.compile(rf"(?P<how>{reads}){_TEXT}"), re.compile(optional)
 
-    def uses(text: str) -> Iterator[EnvRead]:
+    def find_reads(text: str) -> Iterator[EnvRead]:
         if "env" not in text.lower():
             return
         code, lines = blank_non_code(text, syntax), LinePositions(text)
@@ -41,7 +41,7 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
                 )
                 yield EnvRead(name, *lines.place(found.start("text")), optional=is_optional)
 
-    return uses
+    return find_reads
 
 
 php = _make_reader(

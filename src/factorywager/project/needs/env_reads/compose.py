@@ -17,7 +17,7 @@ _READ: Final = re.compile(  # ``$$`` is a dollar sign
 _BY_NAME: Final = ("environment", "args")  # of a service, its hooks and its build
 
 
-def uses(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
+def find_reads(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
     """Every variable that Compose takes from its own environment.
 
     Raises:

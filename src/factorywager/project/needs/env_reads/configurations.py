@@ -9,7 +9,7 @@ from typing import Final
 from ....formats.yaml_tree import blank_yaml_comments
 from .env_read import EnvRead
 from .quoting import LinePositions
-from .ruby import in_template
+from .ruby import find_template_reads
 
 _NAME: Final = r"[A-Z][A-Z0-9_]*"  # a name in small letters is one of the configuration's own
 _SPRING_PATTERN: Final = re.compile(rf"\$\{{(?P<name>{_NAME})(?P<how>:)?")  # Spring Boot, "Property Placeholders"
@@ -18,19 +18,19 @@ _SYMFONY_PATTERN: Final = re.compile(rf"%env\((?P<how>(?:[\w.-]+:)*)(?P<name>{_N
 _COMMENT: Final = re.compile(r"(?m)^[ \t]*[#!].*$")
 
 
-def in_yaml(text: str) -> Iterator[EnvRead]:
+def find_yaml_reads(text: str) -> Iterator[EnvRead]:
     """Every read in YAML: Symfony's, and those in Ruby, as Rails has them in ``config/database.yml``."""
-    yield from in_template(text)
+    yield from find_template_reads(text)
     if "%env(" in text:
         yield from _find_reads(_SYMFONY_PATTERN, blank_yaml_comments(text))
 
 
-def of_spring(text: str) -> Iterator[EnvRead]:
+def find_spring_reads(text: str) -> Iterator[EnvRead]:
     """Every read in ``application.yml``."""
     return _find_reads(_SPRING_PATTERN, blank_yaml_comments(text))
 
 
-def in_properties(text: str) -> Iterator[EnvRead]:
+def find_properties_reads(text: str) -> Iterator[EnvRead]:
     """Every read in ``application.properties``."""
     return _find_reads(_SPRING_PATTERN, _COMMENT.sub(lambda found: " " * len(found[0]), text))
 

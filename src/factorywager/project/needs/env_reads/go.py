@@ -25,7 +25,7 @@ _TAG: Final = re.compile(rf"`({BLANK}+)`")
 _IN_TAG: Final = re.compile(r"\b(?:env|envconfig):\"([A-Za-z_][A-Za-z0-9_]*)((?:,[A-Za-z]+)*)\"")
 
 
-def uses(text: str) -> Iterator[EnvRead]:
+def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read, and every field that a library fills."""
     if "nv" not in text:  # as in Getenv, envconfig and Envar
         return

@@ -48,7 +48,7 @@ _DELETED: Final = re.compile(r"\bdelete\s+\Z")
 _BUNDLERS: Final = frozenset(("MODE", "BASE_URL", "PROD", "DEV", "SSR"))  # Vite sets them (vite.dev, "Env Variables")
 
 
-def uses(text: str) -> Iterator[EnvRead]:
+def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read, without the variables that the program writes or deletes."""
     if _MENTIONED.search(text) is None:
         return

@@ -12,24 +12,24 @@ from .env_read import EnvRead
 EnvReader: TypeAlias = Callable[[str], Iterator[EnvRead]]
 
 _BY_EXTENSION: Final = {
-    "py": "python.uses",
-    "pyw": "python.uses",
-    "ipynb": "python.in_notebook",
+    "py": "python.find_reads",
+    "pyw": "python.find_reads",
+    "ipynb": "python.find_notebook_reads",
     **dict.fromkeys(
-        ("js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "vue", "svelte", "astro"), "javascript.uses"
+        ("js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "vue", "svelte", "astro"), "javascript.find_reads"
     ),
-    "go": "go.uses",
+    "go": "go.find_reads",
     "php": "calls.php",
     **dict.fromkeys(("java", "kt", "kts", "scala", "groovy"), "calls.java"),
     "cs": "calls.csharp",
     "prisma": "calls.prisma",
     "rs": "calls.rust",
     **dict.fromkeys(("ex", "exs"), "calls.elixir"),
-    **dict.fromkeys(("rb", "rake", "ru", "gemspec"), "ruby.uses"),
-    "erb": "ruby.in_template",
-    **dict.fromkeys(("sh", "bash", "zsh", "ksh"), "shell.uses"),
+    **dict.fromkeys(("rb", "rake", "ru", "gemspec"), "ruby.find_reads"),
+    "erb": "ruby.find_template_reads",
+    **dict.fromkeys(("sh", "bash", "zsh", "ksh"), "shell.find_reads"),
 }
-_BY_NAME: Final = {"Rakefile": "ruby.uses", "Gemfile": "ruby.uses", ".envrc": "shell.uses"}
+_BY_NAME: Final = {"Rakefile": "ruby.find_reads", "Gemfile": "ruby.find_reads", ".envrc": "shell.find_reads"}
 _COMPOSE: Final = re.compile(r"(?:docker-)?compose(?:[.-][\w.-]+)?\.ya?ml")
 _SPRING: Final = re.compile(r"(?:application|bootstrap)(?:-[\w-]+)?\.(?:ya?ml|properties)")  # and Quarkus, Micronaut
 
@@ -49,11 +49,13 @@ def find_reader(file: str, head: str) -> EnvReader | None:
     named = _BY_NAME.get(file)
     extension = file.rpartition(".")[2].lower() if "." in file.lstrip(".") else ""
     if named is None and is_compose(file):
-        named = "compose.uses"
+        named = "compose.find_reads"
     elif named is None and _SPRING.fullmatch(file):
-        named = "configurations.in_properties" if extension == "properties" else "configurations.of_spring"
+        named = (
+            "configurations.find_properties_reads" if extension == "properties" else "configurations.find_spring_reads"
+        )
     elif named is None and extension in ("yml", "yaml"):
-        named = "configurations.in_yaml"
+        named = "configurations.find_yaml_reads"
     named = named or _BY_EXTENSION.get(extension) or _find_by_interpreter(head)
     if named is None:
         return None
@@ -67,10 +69,10 @@ def _find_by_interpreter(head: str) -> str | None:
     if found is None:
         return None
     return {
-        "python": "python.uses",
-        "ruby": "ruby.uses",
-        "node": "javascript.uses",
-        "bun": "javascript.uses",
-        "deno": "javascript.uses",
-        **dict.fromkeys(("sh", "bash", "zsh", "dash", "ksh"), "shell.uses"),
+        "python": "python.find_reads",
+        "ruby": "ruby.find_reads",
+        "node": "javascript.find_reads",
+        "bun": "javascript.find_reads",
+        "deno": "javascript.find_reads",
+        **dict.fromkeys(("sh", "bash", "zsh", "dash", "ksh"), "shell.find_reads"),
     }.get(found[1])

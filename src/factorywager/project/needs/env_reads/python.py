@@ -1,6 +1,6 @@
 """Python, by its own parser: ``os.environ``, pydantic's settings, django-environ, decouple, Click, this library, …
 
-`in_notebook` reads the code cells of Jupyter notebooks (nbformat 4).
+`find_notebook_reads` reads the code cells of Jupyter notebooks (nbformat 4).
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ _LIBRARY_FUNCTIONS: Final = (
 )  # this library's functions that take declarations
 
 
-def uses(text: str) -> Iterator[EnvRead]:
+def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read; a file that is not Python has none."""
     if not any(word in text for word in _MENTIONED):
         return
@@ -74,10 +74,10 @@ def uses(text: str) -> Iterator[EnvRead]:
     nodes = list(ast.walk(tree))
     module = PythonModule(nodes)
     for node in nodes:
-        yield from module.uses(node)
+        yield from module.find_reads(node)
 
 
-def in_notebook(text: str) -> Iterator[EnvRead]:
+def find_notebook_reads(text: str) -> Iterator[EnvRead]:
     """Every read of a code cell, at its line of the file; lines for the shell and for magic are left out."""
     try:
         document = json.loads(text)
@@ -97,7 +97,7 @@ def in_notebook(text: str) -> Iterator[EnvRead]:
             offset = max(offset, found)
             line_numbers.append(lines.place(offset)[0])
         code = "".join("pass\n" if line.lstrip().startswith(("%", "!")) else line for line in source)
-        for use in uses(code):
+        for use in find_reads(code):
             yield use._replace(line=line_numbers[use.line - 1])
 
 
@@ -176,7 +176,7 @@ class PythonModule:
     def imported(self) -> Collection[str]:
         return self._known
 
-    def uses(self, node: ast.AST) -> Iterator[EnvRead]:
+    def find_reads(self, node: ast.AST) -> Iterator[EnvRead]:
         if isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Load):
             if self._is_environment(node.value):
                 yield from self._make_reads(node.slice, optional=False)
@@ -186,7 +186,7 @@ class PythonModule:
             if self._is_environment(node.comparators[0]):
                 yield from self._make_reads(node.left, optional=True)
         elif isinstance(node, ast.ClassDef):
-            yield from self._settings.uses(node)
+            yield from self._settings.find_reads(node)
 
     def _find_call_reads(self, node: ast.Call) -> Iterator[EnvRead]:
         dotted_name, function = self.resolve_name(node.func), node.func

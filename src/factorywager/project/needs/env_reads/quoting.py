@@ -22,13 +22,13 @@ class StringSyntax(NamedTuple):
     """One kind of string.
 
     Attributes:
-        mark: the text at its beginning and its end.
+        delimiter: the text at its beginning and its end.
         escapes: whether a backslash escapes the next character.
         lines: whether it may have several lines; if not, a line's end ends it, as a mark may be an apostrophe.
         code: the text that begins code within it, with its brace; empty if it holds no code.
     """
 
-    mark: str
+    delimiter: str
     escapes: bool = True
     lines: bool = False
     code: str = ""
@@ -40,12 +40,12 @@ class LanguageSyntax(NamedTuple):
     Attributes:
         comments: the beginning and the end of each kind; a line's end does not belong to the comment.
         quotes: the kinds of string.
-        expression: a regular expression literal at this place, if the language has them.
+        regex_literal: a regular expression literal at this place, if the language has them.
     """
 
     comments: tuple[tuple[str, str], ...]
     quotes: tuple[StringSyntax, ...]
-    expression: re.Pattern[str] | None = None
+    regex_literal: re.Pattern[str] | None = None
 
 
 # After these a slash begins an expression in JavaScript, else it divides (ECMA-262, 12: InputElementRegExp).
@@ -71,7 +71,7 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
     open_strings: list[tuple[StringSyntax, int]] = []  # those whose code is read now, with the braces open in it
     braces = 0
     offset = 0
-    quotes = {quote.mark: quote for quote in syntax.quotes}
+    quotes = {quote.delimiter: quote for quote in syntax.quotes}
     ends = dict(syntax.comments)
     marks = _compile_marks(syntax)
     while (found := marks.search(text, offset)) is not None:
@@ -107,14 +107,18 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
 @cache
 def _compile_marks(syntax: LanguageSyntax) -> re.Pattern[str]:
     """The marks that end plain code; the comments first, as ``/`` begins one too."""
-    begins = [comment for comment, _ in syntax.comments] + [quote.mark for quote in syntax.quotes]
-    return re.compile("|".join(map(re.escape, [*begins, *("/" if syntax.expression else ""), "{", "}"])))
+    begins = [comment for comment, _ in syntax.comments] + [quote.delimiter for quote in syntax.quotes]
+    return re.compile("|".join(map(re.escape, [*begins, *("/" if syntax.regex_literal else ""), "{", "}"])))
 
 
 @cache
 def _compile_string_ends(quote: StringSyntax) -> re.Pattern[str]:
     """The marks that end a part of a string: its own, code, or the line's end if it has only one line."""
-    ends = [re.escape(quote.mark), *([re.escape(quote.code)] if quote.code else []), *([] if quote.lines else ["\n"])]
+    ends = [
+        re.escape(quote.delimiter),
+        *([re.escape(quote.code)] if quote.code else []),
+        *([] if quote.lines else ["\n"]),
+    ]
     return re.compile(("" if not quote.escapes else r"(?P<escape>\\[\s\S])|") + "|".join(ends))
 
 
@@ -125,18 +129,18 @@ def _blank_string(text: str, offset: int, quote: StringSyntax, pieces: list[str]
         offset = found.end()
         if not found.lastgroup:
             pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin : found.start()]))
-            if found[0] == "\n" and quote.mark != "\n":
+            if found[0] == "\n" and quote.delimiter != "\n":
                 return found.start(), False
             pieces.append(found[0])
-            return offset, found[0] != quote.mark
+            return offset, found[0] != quote.delimiter
     pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin:]))
     return len(text), False
 
 
 def _find_regex_end(text: str, offset: int, syntax: LanguageSyntax) -> int | None:
-    if syntax.expression is None or not _BEFORE_REGEX.search(text, max(0, offset - 20), offset):
+    if syntax.regex_literal is None or not _BEFORE_REGEX.search(text, max(0, offset - 20), offset):
         return None
-    found = syntax.expression.match(text, offset)
+    found = syntax.regex_literal.match(text, offset)
     return found.end() if found else None
 
 

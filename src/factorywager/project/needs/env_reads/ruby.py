@@ -23,12 +23,12 @@ _FALLBACK: Final = re.compile(r"\s*(?:\|\||or\b|&\.|\?|\.present\?|\.presence|\.
 _TEMPLATE: Final = re.compile(r"<%[=#-]?(.*?)-?%>", re.DOTALL)
 
 
-def uses(text: str) -> Iterator[EnvRead]:
+def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read of a program."""
     return _find_reads(text, 0, LinePositions(text))
 
 
-def in_template(text: str) -> Iterator[EnvRead]:
+def find_template_reads(text: str) -> Iterator[EnvRead]:
     """Every read in the Ruby of a template."""
     lines = LinePositions(text)
     for part in _TEMPLATE.finditer(text):

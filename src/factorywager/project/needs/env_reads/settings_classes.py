@@ -74,7 +74,7 @@ class SettingsClasses:
             if isinstance(each, ast.AnnAssign)
         }
 
-    def uses(self, node: ast.ClassDef) -> Iterator[EnvRead]:
+    def find_reads(self, node: ast.ClassDef) -> Iterator[EnvRead]:
         """The variables that are read into a class; none if it is no class of settings."""
         if node.name in self._settings or "factorywager.Settings" in self._bases(node):
             # a nested settings class may get all of its fields through the outer one

@@ -22,7 +22,7 @@ _SET: Final = re.compile(
 _COMMAND_END: Final = re.compile(r"[;\n&|]")  # a command, whose assignment holds after it
 
 
-def uses(text: str) -> Iterator[EnvRead]:
+def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read of a variable that no earlier command sets."""
     code, lines = _blank_non_code(text), LinePositions(text)
     sets: dict[str, re.Match[str]] = {}
