@@ -1,7 +1,7 @@
 """Validate arguments as ``Bun.secrets`` does: the same call forms, order of checks and error messages.
 
-They were observed in Bun 1.4.4, and a test asks Bun again.  The checks run in this order: the options' type, service
-and name, value, persist, emptiness, NUL bytes, and UTF-8, which Bun does not check.
+They were observed in Bun 1.4.4, and a test compares them with the real Bun. The checks run in this order: the options'
+type, service and name, value, persist, emptiness, NUL bytes, and UTF-8, which Bun does not check.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ BAD_PERSIST = "The property 'options.persist' must be one of: `local`, `enterpri
 
 
 class SetArguments(NamedTuple):
-    """A checked call of ``set``."""
+    """The validated arguments of a ``set`` call."""
 
     ref: Ref
     value: Secret

@@ -20,7 +20,7 @@ Persist: TypeAlias = Literal["local", "enterprise"]
 
 
 class EntryOptions(TypedDict):
-    """Bun's options of ``get`` and ``delete``; ``service`` may be that of the facade."""
+    """Bun's options of ``get`` and ``delete``; ``service`` defaults to the facade's service."""
 
     service: NotRequired[str]
     name: str

@@ -17,7 +17,7 @@ class FlowResult(NamedTuple, Generic[T]):
 
     Attributes:
         result: what it returned; ``None`` if it failed.
-        failure: the error of this library that it raised.
+        failure: the `FactoryWagerError` that it raised.
     """
 
     result: T | None
@@ -27,13 +27,13 @@ class FlowResult(NamedTuple, Generic[T]):
 class Gather(Request["list[FlowResult[T]]"]):
     """A request that runs several flows concurrently and returns a `FlowResult` for each.
 
-    One that has not ended at the deadline has failed with a `DeadlineError`.  In asyncio it is canceled.  A thread
-    cannot be stopped, so it ends later, and what it returns is dropped.  A single flow runs on the calling thread.
+    A flow that has not finished by the deadline fails with a `DeadlineError`. In asyncio it is canceled. A thread
+    cannot be stopped, so it finishes later and its result is discarded. A single flow runs on the calling thread.
 
     Args:
-        flows: each must use connections of its own, or such as can be shared; what it raises, other than errors of this
-            library, is raised here.
-        what: what to report of a flow that has not ended, as a clause: ``the source did not answer``.
+        flows: each must use its own connections, or ones that can be shared. An exception that is not a
+            `FactoryWagerError` propagates to the caller.
+        what: the start of the timeout message: ``the source did not answer``.
 
     .. versionadded:: 1.4
     """

@@ -10,9 +10,9 @@ class Progress(NamedTuple):
     """A step of a long operation.
 
     Attributes:
-        what: what is being done, in words for a person: ``searching files``; never a value.
+        what: a description for the user: ``searching files``; never a value.
         done: steps finished so far, in the unit that ``what`` implies.
-        total: steps in all; ``None`` while that is unknown.
+        total: the total number of steps; ``None`` while that is unknown.
 
     .. versionadded:: 1.4
     """

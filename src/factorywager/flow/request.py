@@ -16,7 +16,7 @@ _MIN_DIALOG_SECONDS: Final = 0.1  # seconds; nobody answers faster
 
 
 class _DefaultTimeout(float):
-    """Seconds of a timeout that the caller did not choose."""
+    """A timeout in seconds, marked as the default rather than the caller's choice."""
 
 
 DEFAULT_TIMEOUT: Final[float] = _DefaultTimeout(30)
@@ -25,7 +25,7 @@ _pauses: Final[list[list[float]]] = []  # the start and end of each, in order; t
 
 
 class pause_deadlines:  # noqa: N801 - used like a function
-    """A context in which the deadlines that exist already stand still, because the user is typing an answer."""
+    """A context manager that pauses all existing deadlines while the user answers a prompt."""
 
     def __enter__(self) -> None:
         self._span = [time.monotonic(), float("inf")]
@@ -36,7 +36,7 @@ class pause_deadlines:  # noqa: N801 - used like a function
 
 
 class wait_for_dialog:  # noqa: N801 - used like a function
-    """A context for a call that may show one of the keyring's dialogs. The time of an answered one does not count.
+    """A context manager for a call that may show a keyring dialog. Time spent in an answered dialog does not count.
 
     It yields the deadline for that call: `DIALOG_SECONDS`, or the whole timeout if the caller has chosen one.
     """
@@ -61,7 +61,7 @@ class wait_for_dialog:  # noqa: N801 - used like a function
 
 
 class Deadline:
-    """A moment on the monotonic clock, after which an operation waits for nothing more.
+    """A moment on the monotonic clock, after which an operation stops waiting.
 
     Args:
         seconds: from now; ``None`` for no limit, which only ``watch`` should have.  More than `MAX_TIMEOUT` is not a
@@ -149,8 +149,8 @@ class Work(Request[T]):
     The call itself must be bounded (a busy timeout, a socket timeout): a thread cannot be stopped.
 
     Args:
-        deadline: until then an asyncio caller waits.
-        what: what to report if it passes.
+        deadline: how long an asyncio caller waits.
+        what: the start of the timeout message.
     """
 
     __slots__ = ("_deadline", "_function", "_what")

@@ -45,7 +45,7 @@ class Asynchronous:
 class verb(Generic[P, T]):  # noqa: N801 - a decorator, read as one
     """Decorates a method that checks its arguments and returns a flow.
 
-    The checks run when the verb is called, in both facades; the flow runs when it is driven.
+    In both facades, the arguments are checked when the method is called. The flow runs later, in the driver.
     """
 
     def __init__(self, method: Callable[Concatenate[Any, P], Flow[T]]) -> None:

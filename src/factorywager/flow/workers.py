@@ -1,4 +1,4 @@
-"""Worker threads for blocking calls, apart from asyncio's own, so that a stuck call never delays the program's."""
+"""Worker threads for blocking calls, separate from asyncio's so that a stuck call cannot delay the application."""
 
 from __future__ import annotations
 

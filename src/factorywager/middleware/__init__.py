@@ -43,12 +43,12 @@ class BaseOperations:
     """The operations on one store, with a middleware stack, a timeout and prompt settings.
 
     Args:
-        store: the store, or the choice of one.
-        middleware: the chain that every operation passes on its way there.
-        timeout: seconds that each operation may take, all its steps together; ``None`` for ever.
+        store: the store, or a `StoreChoice` that selects one on first use.
+        middleware: the stack that every operation passes through.
+        timeout: the total seconds that each operation may take; ``None`` for no limit.
         interactive: whether prompts may be shown.
-        strict: whether a breach of best practices is an error instead of a warning; ``None`` is neither, where other
-            programs choose the names.
+        strict: whether a violation of best practices is an error instead of a warning. ``None`` skips the check, for
+            names that other programs choose.
         caller: on whose behalf the operations run.
         unlocker: unlocks protected values; by default they stay locked.
 

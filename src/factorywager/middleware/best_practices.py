@@ -1,6 +1,6 @@
 """Best practices that can be checked when an entry is stored (see "Best practices" in Bun's documentation).
 
-The value is examined where it lies, in locked memory: a regular expression reads a buffer, a parser would copy it.
+The value is examined in place, in locked memory, with regular expressions, because a parser would copy it.
 """
 
 from __future__ import annotations

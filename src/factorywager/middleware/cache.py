@@ -47,7 +47,7 @@ class CacheSnapshot(NamedTuple):
 
 
 class _ReadCounter:
-    """The number of reads of one entry from the cache.  ``add`` is one step for every thread, so that none is lost."""
+    """Counts the cache hits of one entry. ``add`` is atomic, so that no hit is lost between threads."""
 
     __slots__ = ("_last", "add")
 

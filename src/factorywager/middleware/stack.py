@@ -78,12 +78,12 @@ class OperationContext:
     """The state that all middleware shares during one operation.
 
     Attributes:
-        choice: of the store that serves.
+        choice: selects the store that handles the operation.
         terms: the deadline, and whether prompts may be shown.
         cached: whether the cache answers, so that the store is not asked.
-        as_text: whether the caller gets values as text, and an error for one that is none.
+        as_text: whether the caller gets values as text, and an error for a binary value.
         unlocker: decrypts protected values; ``None`` if the caller gets their stored form.
-        wrap_store: returns what the verb gets in place of the store; by default, the store.
+        wrap_store: wraps the store before it is passed to the verb; by default, it returns the store unchanged.
     """
 
     __slots__ = ("as_text", "cached", "choice", "terms", "unlocker", "wrap_store")
@@ -197,7 +197,7 @@ def _choose_and_call_store(context: OperationContext, action: StoreAction[T], ar
 class ReservedServiceMiddleware:
     """Rejects writes to reserved services, and hides them when all services are listed.
 
-    A caller that is ``internal`` writes and sees them.  Reading one does not happen by accident, and is allowed.
+    An ``internal`` caller may write and list them. Reads are always allowed, because they do not happen by accident.
     """
 
     verbs = frozenset({Verb.LIST, Verb.LIST_FOREIGN, *(verb for verb in Verb.ALL if verb.writes)})
@@ -251,7 +251,7 @@ class ChangeLog:
     """Records which entries were written or deleted, except this program's own.
 
     Attributes:
-        entries: whether each was deleted last, by its store's name and itself.
+        entries: for each store name and `Ref`, whether the last change was a deletion.
     """
 
     _DELETIONS = frozenset({Verb.DELETE, Verb.DELETE_MANY})

@@ -3,10 +3,11 @@
 It uses memfd_secret(2) if the kernel has it: no other page table maps such pages, not even the kernel's own, so
 neither /proc/PID/mem nor a debugger can read them.  Otherwise it uses pages like a `LockedBuffer`'s.
 
-Linux may refuse such a page when it is first touched, with SIGBUS: 7.3 counts those of all processes of a user against
-RLIMIT_MEMLOCK (seen when run; root too).  So the kernel touches each page first, and only as many as are needed.
+Linux may refuse such a page when it is first touched, with SIGBUS: Linux 7.3 was observed to count the pages of all of
+a user's processes against RLIMIT_MEMLOCK, even for root. So the kernel is made to touch each page first, and only as
+many pages as are needed.
 
-Values leave the arena as `str`, never as views, so that no view of an old value shows the next one in its place.
+Values leave the arena as `str`, never as views, because a stale view would expose the next value stored at that offset.
 """
 
 from __future__ import annotations

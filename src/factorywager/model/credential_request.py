@@ -16,21 +16,22 @@ _PLAIN: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0
 
 
 class CredentialRequest(NamedTuple):
-    """One request of a tool.
+    """A request that a tool, such as git or docker, sends to its credential helper.
 
     Attributes:
-        tool: whose entries are meant: the first part of their names.
+        tool: the tool's name, which is the prefix of its entries' names.
         act: what to do with the entry.
-        places: hosts, URLs or profiles, the most exact first; `store` writes the first.
-        user: whose credential; ``None`` if the tool names none, and empty if this tool's entries have no users.
-        value: what to store, or the only value to erase; ``None`` erases any, and has the user asked for what to store.
-        same: whether a stored value is equivalent to ``value``; ``None`` compares them whole.
-        sole: a place has one user at a time: storing another one's credential replaces the first's.
-        required: the tool has no answer for "there is none", so that this is an error.
-        form: a parameter of the answer's form: a version, or the tool's capabilities.
+        places: hosts, URLs or profiles, the most specific first; `store` uses the first.
+        user: the user name; ``None`` if the tool specifies none, and empty if this tool's entries have no users.
+        value: the value to store, or the value that an entry must have to be erased. If ``None``, `store` prompts for a
+            value and `erase` erases any.
+        same: whether a stored value is equivalent to ``value``; ``None`` compares them exactly.
+        sole: each place has only one user, so storing another user's credential replaces the existing one.
+        required: the tool's protocol has no "not found" reply, so a missing credential is an error.
+        form: selects the reply's format: a version, or the tool's capabilities.
         prompt: the question to the user.
-        cut: the tool shows only the beginning of a place that is longer.
-        hidden: the user may be a secret, so that no name with it is asked for or shown.
+        cut: the tool truncated the place, so it is matched as a prefix.
+        hidden: the user name may be a secret, so no entry name that contains it is looked up or shown.
     """
 
     tool: str
@@ -52,8 +53,8 @@ class FoundCredential(NamedTuple):
 
     Attributes:
         user: empty for a credential that any user may present.
-        value: of `get`.
-        users: of `list`, by place.
+        value: the result of `get`.
+        users: the result of `list`: the user name for each place.
     """
 
     user: str = ""
@@ -65,7 +66,7 @@ class ToolReply(NamedTuple):
     """The reply to a tool: standard output and the exit status.
 
     Attributes:
-        explains: the tool shows the error that the data names, so that none is written to standard error.
+        explains: ``data`` contains an error that the tool shows, so nothing is written to standard error.
     """
 
     data: bytes = b""

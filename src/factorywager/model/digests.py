@@ -1,4 +1,4 @@
-"""`blake2b` and `sha256`: those of `hashlib` that need no OpenSSL.
+"""`blake2b` and `sha256`: the implementations in `hashlib` that do not need OpenSSL.
 
 `hashlib` loads OpenSSL's library in any case, which takes 6 % of the instructions of a command.
 """

@@ -25,7 +25,7 @@ _BEGIN: Final = re.compile(rf"(?<![A-Za-z0-9+.-]){SCHEME}")  # RFC 3986, 3.1: el
 
 
 class EmbeddedReference(NamedTuple):
-    """A reference in a text, and the filters that its value passes, in order."""
+    """A reference inside a string, and the filters to apply to its value, in order."""
 
     reference: Reference
     filters: tuple[str, ...] = ()

@@ -8,7 +8,7 @@ _MISSING = object()
 
 
 class InvalidValueError(ValueError):
-    """A value is not of its type.  The text is a clause about the value: ``is not a number``."""
+    """A value does not match its type. The message is a predicate: ``is not a number``."""
 
 
 def extract_field(stored: bytes, pointer: str) -> bytes:
@@ -55,7 +55,7 @@ def _parse_ini(stored: bytes) -> Any:
 
 
 class _Number(str):
-    """A number as its document has it."""
+    """A number, kept exactly as it is written in the document."""
 
     __slots__ = ()
 

@@ -1,4 +1,4 @@
-"""`Info`, `Foreign`, `Version`, `Change` and its kinds: facts about an entry, without its value."""
+"""`Info`, `Foreign`, `Version`, `Change` and its kinds: an entry's metadata, without its value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`read`: read a JSON document of our own without importing `json`, which would add 4 % to a `run`."""
+"""`read`: parse an internal JSON document without importing `json`, which would add 4 % to a `run`."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ class Slab:
         locked: whether the kernel keeps its pages out of swap.
         free: offsets of free slots; all their bytes are zero.
         count: how many slots there are.
-        listed: whether its `_SizeClass` offers it.
+        listed: whether it is in the ``available`` list of its `_SizeClass`.
     """
 
     __slots__ = ("count", "free", "listed", "locked", "map", "slot")

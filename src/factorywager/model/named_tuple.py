@@ -1,4 +1,4 @@
-"""`NamedTuple`: `typing.NamedTuple` to a type checker; at run time a class that behaves like it and is made faster.
+"""`NamedTuple`: `typing.NamedTuple` to a type checker; at run time an equivalent that is faster to define.
 
 `typing.NamedTuple` compiles every annotation that is a string, and with ``from __future__ import annotations`` all are.
 `collections.namedtuple` compiles a constructor and makes five functions for each class.  Here all functions are

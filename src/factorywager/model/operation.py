@@ -16,7 +16,7 @@ class Verb:
     """The kind of an operation.  One constant for each; `ALL` has them all.
 
     Attributes:
-        name: as `Event.operation` spells it.
+        name: the value of `Event.operation`.
         reads: whether it returns values.
         writes: whether it may change an entry, or the key that opens the store.
 
@@ -130,7 +130,7 @@ class Operation(NamedTuple):
 
     Attributes:
         service: ``None`` for all services, and for operations on the store itself.
-        names: the entries meant; empty for a whole service.
+        names: the affected entries; empty for a whole service.
 
     .. versionadded:: 1.4
     """

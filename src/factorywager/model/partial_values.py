@@ -12,10 +12,9 @@ V = TypeVar("V")
 class PartialValues(dict[str, V]):
     """A dict of the readable values by name, with the errors of the unreadable ones.
 
-    One entry that cannot be read (its value is not text, or is damaged, or several items claim to be it) costs only
-    itself: the others are here.  It is not taken for absent either: ``in`` finds it, and ``[name]``, ``get``, ``pop``
-    and ``setdefault`` raise its error.  ``len``, ``==`` and iteration are those of a `dict` of the
-    readable values.
+    An unreadable entry (its value is not text, is damaged, or is ambiguous) does not affect the others. Nor is it
+    treated as missing: ``in`` finds it, and ``[name]``, ``get``, ``pop`` and ``setdefault`` raise its error. ``len``,
+    ``==`` and iteration are those of a `dict` of the readable values.
 
     Attributes:
         unreadable: the error of each entry that exists and cannot be read.

@@ -1,4 +1,4 @@
-"""What the hook, completion and `doctor` share about PowerShell, where `fw` is a built-in alias of `Format-Wide`."""
+"""PowerShell support for the hook, completion and `doctor`. There, `fw` is a built-in alias of `Format-Wide`."""
 
 from __future__ import annotations
 

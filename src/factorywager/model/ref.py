@@ -1,4 +1,4 @@
-"""`Ref`: a service and a name.  Some services belong to this program itself: `is_reserved`.
+"""`Ref`: a service and a name.  Some services are reserved for internal use; see `is_reserved`.
 
 ``com.factorywager.cli`` (`model.standard_names.SERVICE`) is not among them: it holds the user's entries.
 """

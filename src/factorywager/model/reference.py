@@ -4,9 +4,9 @@
 
     fw://[PROVIDER@]SERVICE/NAME[?version=NUMBER&field=/POINTER]
 
-Service and name are percent-encoded (RFC 3986, section 2.1), so ``?``, ``#`` and ``@`` stand in them only as ``%3F``,
-``%23`` and ``%40``.  A reference that names no provider means the store in use, so that a file with references serves
-every machine.  ``field`` is a JSON pointer (RFC 6901) into the value.  ``#`` is reserved.
+Service and name are percent-encoded (RFC 3986, section 2.1), so ``?``, ``#`` and ``@`` are written as ``%3F``, ``%23``
+and ``%40``. A reference that names no provider means the store in use, so that a file with references works on every
+machine. ``field`` is a JSON pointer (RFC 6901) into the value. ``#`` is reserved.
 """
 
 from __future__ import annotations
@@ -36,8 +36,8 @@ class Reference(NamedTuple):
     Attributes:
         ref: the entry.
         provider: the provider whose store holds it; ``None`` for the store in use.
-        field: the part of the value that is meant, as a JSON pointer; ``None`` for all of it.
-        version: the version that is meant; ``None`` for the current one.
+        field: a JSON pointer to a part of the value; ``None`` for the whole value.
+        version: the version number; ``None`` for the current one.
 
     .. versionadded:: 1.4
     """

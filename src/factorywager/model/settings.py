@@ -1,8 +1,8 @@
 """`Settings`: everything a user can set, with its value and its origin; the only reader of ``FACTORYWAGER_*``.
 
-A value is looked up in layers, strongest first (`ORIGINS`).  A layer is a mapping of texts: by variable for the
-environment, by name for what a caller passes.  Nothing is read before it is asked for, and the environment is read anew
-each time, so that a program may still change it.
+A value is looked up in layers, highest priority first (`ORIGINS`). Each layer maps keys to strings: the environment is
+keyed by variable, and a caller's flags by setting name. Settings are read lazily and never cached, so a program may
+change its environment at any time.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ _NO: Final = frozenset({"0", "n", "no", "false", "off"})
 
 
 class Setting:
-    """One thing a user can set.
+    """The definition of one setting.
 
     Attributes:
-        name: as `Settings` and files of settings call it: ``vault_key_file``.
+        name: its name in `Settings`: ``vault_key_file``.
         summary: what it does, one line of Markdown for the reference page.
-        default: the value where no layer has one; ``None`` if that is found out otherwise.
+        default: the value if no layer sets it; ``None`` if the default is determined elsewhere.
         public: whether `doctor` may show the value.
         variable: the environment variable: ``FACTORYWAGER_VAULT_KEY_FILE``.
     """
@@ -126,10 +126,11 @@ SETTINGS: Final = (
 
 
 class Settings:
-    """The settings that hold for one program or one command.
+    """The settings in effect for one program or command.
 
     Args:
-        layers: texts by name, or by variable for ``environment``; an origin that is missing has no texts.
+        layers: the raw values of each origin, by setting name, or by variable for ``environment``. Origins may be
+            omitted.
 
     .. versionadded:: 1.4
     """

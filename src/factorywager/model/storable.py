@@ -1,4 +1,4 @@
-"""`require_storable`: the values that a user may store."""
+"""`require_storable`: reject values that a user may not store."""
 
 from __future__ import annotations
 

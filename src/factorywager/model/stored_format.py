@@ -19,7 +19,7 @@ class StoredFormat(NamedTuple):
 
     Attributes:
         what: what is stored, for messages: ``the audit log's state``.
-        number: the form that this version writes, from 1.
+        number: the format version that this release writes, starting at 1.
 
     .. versionadded:: 1.4
     """

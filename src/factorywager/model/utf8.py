@@ -1,4 +1,4 @@
-"""Well-formed UTF-8 (Unicode 15, table 3-7), matched where the bytes lie; decoding would leave a copy."""
+"""Validate UTF-8 in place (Unicode 15, table 3-7), because decoding would leave a copy of the secret."""
 
 from __future__ import annotations
 

@@ -65,14 +65,14 @@ class Operations(BaseOperations):
     """The operations on one store, with the standard middleware, a timeout and prompt settings.
 
     Args:
-        store: the store, or the choice of one.
-        timeout: seconds that each operation may take, all its steps together; ``None`` for ever.
+        store: the store, or a `StoreChoice` that selects one on first use.
+        timeout: the total seconds that each operation may take; ``None`` for no limit.
         interactive: whether prompts may be shown.
-        strict: whether a violation of best practices is an error instead of a warning; ``None`` is neither, where other
-            programs choose the names.
+        strict: whether a violation of best practices is an error instead of a warning; ``None`` skips the check, for
+            names that other programs choose.
         observers: called with an `Event` after every operation, never with a value.
         links: custom middleware, outermost first; see ``middleware/stack.py``.
-        cache: keeps what `get` reads; cleared by every write through here.
+        cache: caches the values that are read; every write through this object clears it.
         caller: on whose behalf the operations run.
         audit: reject operations that the audit log cannot record, also where the user has not turned it on.
         offline: keeps copies of servers' values, for when a server cannot be reached.

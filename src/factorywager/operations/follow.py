@@ -1,4 +1,4 @@
-"""Follow references: from a value that may be a reference to the value that is meant."""
+"""Resolve stored values that are ``fw://`` references to the values that they refer to."""
 
 from __future__ import annotations
 

@@ -52,8 +52,8 @@ class Leak(NamedTuple):
     """A value that others may have seen.
 
     Attributes:
-        where: the place, or the source of the report.
-        found: aware, UTC.
+        where: where it was found, or who reported it.
+        found: when it was found, as a UTC datetime.
         is_open: whether the entry still has it.
         changed: when the entry was last changed; ``None`` if the store keeps no date, or the entry is gone.
         is_revoked: whether it is no longer valid anywhere.
@@ -78,7 +78,7 @@ class LeakRecords(NamedTuple):
 
     Attributes:
         leaks: by entry, the latest of each first.
-        fingerprints: make the names in ``revoked``.
+        fingerprints: computes the fingerprints in ``revoked``.
         revoked: the fingerprints of revoked values.
     """
 

@@ -21,7 +21,7 @@ from .leaks import Leak, LeakRecords
 
 
 class PreviousVersion(NamedTuple):
-    """A value that an entry had.
+    """A previous value of an entry.
 
     Attributes:
         value: ``None`` if the store does not keep it, cannot read it, or it is protected.
@@ -42,7 +42,7 @@ class PreviousVersions(NamedTuple):
 
     Attributes:
         values: by entry, the oldest first.
-        unasked: the entries whose earlier values the store was not asked for.
+        unasked: the entries whose previous versions were not requested from the store.
     """
 
     values: list[PreviousVersion]

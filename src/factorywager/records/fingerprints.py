@@ -1,4 +1,4 @@
-"""`Fingerprints`: show whether two values, or two files, are the same, and nothing else about them.
+"""`Fingerprints`: compare two values or files for equality without revealing anything else about them.
 
 A fingerprint is HMAC-SHA256 under a random key.  Without the key, not even a four-digit number can be found by trying
 all of them.
@@ -31,7 +31,7 @@ class Fingerprints:
     Args:
         key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this object,
             so that its fingerprints mean nothing to a later run.
-        earlier: former keys, under which some of the kept fingerprints were made.
+        earlier: previous keys, which some stored fingerprints may still use.
 
     .. versionadded:: 1.4
     """

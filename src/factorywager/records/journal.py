@@ -28,7 +28,7 @@ JOURNAL_PREFIX: Final = "journal/"
 
 
 class Stage(StrEnum):
-    """The progress of a run.  An item may have stages of its own, known only to the capability that defines it."""
+    """The progress of a run.  An item may have stages of its own, known only to the feature that defines it."""
 
     ACTING = "acting"  # `resume` continues
     DONE = "done"
@@ -36,12 +36,12 @@ class Stage(StrEnum):
 
 
 class Journal(NamedTuple, Generic[Item]):
-    """One run.
+    """The record of one run, such as an import or a rotation.
 
     Attributes:
-        identity: unique; journals sort by the time at which they began.
-        begun: seconds since 1970.
-        undo_until: when the run's copies may be swept, in seconds since 1970.
+        identity: a unique ID; IDs sort by start time.
+        begun: the start time, in seconds since 1970.
+        undo_until: when the run's undo data may be deleted, in seconds since 1970.
         items: what the run changes, as its `JournalKind` defines them: files, rotated logins.
     """
 
@@ -61,10 +61,10 @@ class Codec(NamedTuple, Generic[Item]):
     """Converts the items of one `JournalKind` to and from JSON.
 
     Attributes:
-        item_format: the items' format; its number rises whenever an earlier version could not read them any more.
-        encode: an item as JSON values.
-        decode: the item again, of values in the latest form.
-        upgrades: convert an item's JSON values to the next form, the first from form 1 to 2.
+        item_format: the items' format; raise its version whenever an earlier release could no longer read them.
+        encode: converts an item to JSON values.
+        decode: creates an item from JSON values in the current format.
+        upgrades: convert an item's JSON values to the next format version, starting with version 1 to 2.
     """
 
     item_format: StoredFormat
@@ -90,7 +90,7 @@ def create_journal(items: Sequence[Item], begun: int, seconds: int) -> Journal[I
     """Create the journal of a new run.
 
     Args:
-        begun: seconds since 1970.
+        begun: the start time, in seconds since 1970.
         seconds: how long the run can be undone.
     """
     identity = f"{time.time_ns():020d}-{os.urandom(4).hex()}"

@@ -1,14 +1,13 @@
-"""The keys that this program keeps in a store for fingerprints, seals and signatures: entries of `ref.SCAN`.
+"""The keys for fingerprints, seals and signatures, which are stored in the reserved service `ref.SCAN`.
 
-Fingerprints and seals are made under one key and cannot be taken for each other: a seal is
-`Fingerprints.of("seal", text)`.  Signatures have a key of their own (`signing`).
+Fingerprints and seals share one key but cannot be confused: a seal is `Fingerprints.of("seal", text)`.
+Signatures have a key of their own (`signing`).
 
-A command that only reads calls `find`, which never writes.  `obtain` creates a missing key; only a command whose
-purpose is to leave something behind that must be comparable or verifiable later (a baseline, a sealed report) calls it.
-The key of a ledger is not here: it lies beside the ledger's journal, so that neither can be lost without the other
-(see `reader`).
+A command that only reads calls `find`, which never writes. `obtain` creates a missing key; only commands that produce
+something to compare or verify later (a baseline, a sealed report) call it. The key for a journal's fingerprints is
+stored with the journal instead, so that neither can be lost without the other (see `reader`).
 
-A key of form 1 is 64 hexadecimal digits.  One of a later form begins with its number and a colon.
+In format 1, a key is 64 hexadecimal digits. Later formats begin with the format number and a colon.
 """
 
 from __future__ import annotations
@@ -33,12 +32,12 @@ _NUMBER: Final = re.compile(rb"([0-9]{1,9}):")
 
 
 class StoreKey(NamedTuple, Generic[T]):
-    """One of these keys.
+    """A key that is kept in a store.
 
     Attributes:
         ref: its entry.
         reason: why it is written, for observers.
-        use: returns what works under it.
+        use: creates the object that uses the key, such as `Fingerprints`.
 
     .. versionadded:: 1.4
     """

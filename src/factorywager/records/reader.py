@@ -119,8 +119,8 @@ class JournalReader(Generic[Item]):
 
     Args:
         store: the store that the runs work on; it keeps the key that opens the records.
-        terms: returns the conditions of an operation that begins now.
-        operations: on that store; they encrypt and decrypt what is kept about protected entries.
+        terms: returns the deadline and prompt permission for an operation that starts now.
+        operations: that store's operations, which encrypt and decrypt the saved values of protected entries.
 
     .. versionadded:: 1.4
     """

@@ -187,8 +187,8 @@ def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
 class KeyStore:
     """Adapts `StoreAccess` to the `Store` interface, so that record vaults can keep their keys there.
 
-    Reads and writes pass the chain, as this program's own operations, under the deadline of ``operations`` instead of
-    the terms they are given.
+    Reads and writes go through the middleware as internal operations. They use the timeout of ``operations``, not the
+    terms that are passed in.
 
     Args:
         operations: on the store that keeps the keys.

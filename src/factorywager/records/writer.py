@@ -42,12 +42,12 @@ _MAX_IDLE_SECONDS: Final = 86_400  # seconds without a run, after which it is no
 class JournalWriter(Generic[Item]):
     """Exclusive write access to the journals of one kind. `JournalReader.open_writer` creates it.
 
-    Every method that writes is one change of the records' vault: a crash leaves all of it or nothing.
+    Every method that writes is one atomic transaction in the record vault.
 
     Attributes:
-        fingerprints: under the records' key.  Before the first `begin` there is none: a new key is used, which
-            `ensure_vault` keeps.
-        changed: the identities of the runs that were written or dropped; a caller that caches journals empties it.
+        fingerprints: uses the vault's fingerprint key. Before the first `begin`, this is a new key, which
+            `ensure_vault` saves.
+        changed: the IDs of the journals that were written or dropped. A caller that caches journals clears it.
 
     .. versionadded:: 1.4
     """

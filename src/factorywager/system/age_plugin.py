@@ -34,7 +34,7 @@ _LOCKED_OUT: Final = re.compile(r"\b(b?locked|lockout)\b", re.IGNORECASE)
 
 
 class PluginDialog(Protocol):
-    """How a plugin prompts the user. See `protection.prompts.UserPrompter`."""
+    """How a plugin prompts the user. See `protection.prompter.UserPrompter`."""
 
     @property
     def is_present(self) -> bool: ...
@@ -48,7 +48,7 @@ class PluginDialog(Protocol):
 
 
 class AgePlugin:
-    """One key, and the program that can use it. It is a recipient, and with an identity also decrypts.
+    """An age key and its plugin. It encrypts as a recipient, and also decrypts if the key is an identity.
 
     Args:
         dialog: ``None`` if nobody can be asked.
@@ -191,7 +191,7 @@ class AgePlugin:
 
 
 class _Connection:
-    """The stanzas to and from a running plugin. Prompts do not count against its time limit."""
+    """Exchanges stanzas with a running plugin. Prompts do not count against its time limit."""
 
     def __init__(self, name: str, command: Command, timeout: float, clean: Callable[[bytes], str]) -> None:
         self._name = name

@@ -1,4 +1,4 @@
-"""Read the files that another git branch has and the checked-out commit lacks.  Nothing is written or fetched."""
+"""Read files that exist on another git branch but not in the checked-out commit.  Nothing is written or fetched."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """`ChildProcess`: a subprocess with an explicit environment, timeouts and output limits, which is always stopped.
 
-No inherited descriptors, and a process group of its own, so that what the program has started ends with it.
+The child inherits no descriptors. It gets its own process group, so that its descendants are stopped with it.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ _PS_OUTPUT: Final = 1 << 27  # bytes
 
 
 class ProcessInfo(NamedTuple):
-    """A running process. ``started`` tells it from a later one with the same ID."""
+    """A running process. ``started`` distinguishes it from a later one with the same PID."""
 
     pid: int
     parent: int

@@ -117,13 +117,13 @@ def _start(command: Command, output: int, errors: int) -> subprocess.Popen[bytes
 
 
 class CompanionProcess:
-    """A program that goes on when this process has ended, or has become another program.
+    """A program that keeps running after this process exits or calls exec.
 
-    It talks to this process over a socket, which is its standard input and output.  So that the program that this
-    process becomes has no child that it does not know, what is started here leaves the work to a fork and ends.
+    It talks to this process over a socket, which is its standard input and output. The launched program forks and
+    exits, so that a program which this process later execs has no unexpected child.
 
     Args:
-        shown: whether its standard error is this process's, for finding its mistakes.
+        shown: whether it inherits standard error, for debugging.
 
     Attributes:
         socket: this process's end.

@@ -1,6 +1,6 @@
 """A small HTTP client with connection reuse. In asyncio, requests run on a worker thread.
 
-Nothing here follows a redirect, tries again or decompresses: only the caller knows what is secret and what is safe to
+The client does not follow redirects, retry or decompress: only the caller knows what is secret and what is safe to
 repeat.  docs/adr/0013-http.md has the reasons for a client of our own.
 """
 
@@ -25,7 +25,7 @@ _MAX_IDLE: Final = 8  # `flow.workers` has as many threads
 
 
 class HttpResponse:
-    """A server's answer, with any status, redirects included.  ``body`` may be zeroed by its reader.
+    """A response with any status, including redirects.  ``body`` may be zeroed by its reader.
 
     .. versionadded:: 1.4
     """
@@ -62,11 +62,11 @@ class HttpClient:
     Args:
         authorities: the certificate authorities to trust, in place of the system's; see
             `http_network.load_trusted_cas`.
-        more_authorities: others to trust as well, in the same forms.
+        more_authorities: additional CAs to trust, in the same formats.
         certificate: a client certificate and its unencrypted key; see `http_network.load_client_certificate`.
-        proxy: host and port of a proxy that is asked to CONNECT; by default the one that the environment names.
+        proxy: the host and port of a CONNECT proxy; by default, taken from the environment.
         thorough: see `http_network.find_proxy`.
-        name: for which the servers' certificates are, if not for the hosts of the URLs.
+        name: the host name to verify certificates against; by default, the URL's host.
         unix_socket: the path that all ``http://`` requests go to, whatever their host.
         untrusted_hint: replaces the usual hint when a server's certificate is not trusted.
 
@@ -153,7 +153,7 @@ class HttpRequest(Request[HttpResponse]):
 
     Args:
         headers, body: may be secret; no error and no ``repr`` shows them, nor the URL's path and query.
-        deadline: for finding the host, connecting, TLS, sending, and the reply's last byte, together.
+        deadline: covers the whole request: DNS, connecting, TLS, sending and receiving.
         max_size: bytes of body to accept.
 
     Raises:

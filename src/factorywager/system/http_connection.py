@@ -20,7 +20,7 @@ _Selector: Final = getattr(
 
 
 class Endpoint(NamedTuple):
-    """The target of a connection, which is reused for the same target only."""
+    """A connection's target. Connections are only reused for the same endpoint."""
 
     secure: bool
     host: str
@@ -31,7 +31,7 @@ class Endpoint(NamedTuple):
 
 
 class RefusedByProxyError(OSError):
-    """A proxy has answered CONNECT with this status, and not with a connection."""
+    """A proxy rejected CONNECT with this HTTP status."""
 
     def __init__(self, status: int) -> None:
         super().__init__()
@@ -48,12 +48,12 @@ class RefusedByProxyError(OSError):
 
 
 class HttpConnection:
-    """Connects when the first request is made.
+    """An HTTP connection that connects on its first request.
 
     Args:
-        context: for TLS, whose `sslsocket_class` is `TLSSocket`.
-        proxy: is asked to CONNECT.
-        name: that the certificate is for; by default the host.
+        context: the TLS context, whose `sslsocket_class` must be `TLSSocket`.
+        proxy: the proxy to tunnel through.
+        name: the host name to verify the certificate against; by default, the endpoint's.
         unix_socket: the path to connect to, instead of the host and port.
     """
 

@@ -1,4 +1,4 @@
-"""HTTP/1.1 as bytes (RFC 9112): the head of a request, and the parts of a reply as they come.
+"""Encode HTTP/1.1 request heads and parse responses incrementally (RFC 9112).
 
 The grammar of responses is that of h11, which the tests compare it with.
 """
@@ -30,15 +30,15 @@ class NotHttpError(Exception):
 
 
 class EndedEarlyError(OSError):
-    """A connection has ended within a reply, or before it."""
+    """The connection was closed before the response was complete."""
 
 
 class TooLargeError(Exception):
-    """A body is larger than it may be."""
+    """A response body exceeds the size limit."""
 
 
 class Headers:
-    """The header fields of a reply, by name in any capitals.  Fields of one name are one (RFC 9110 §5.3)."""
+    """A response's headers, by case-insensitive name. Repeated fields are combined (RFC 9110 §5.3)."""
 
     __slots__ = ("_fields",)
 
@@ -66,7 +66,7 @@ class Headers:
 
 
 class ReadableSocket(Protocol):
-    """A socket."""
+    """The part of a socket that `ReceiveBuffer` uses."""
 
     def recv_into(self, buffer: bytearray, /) -> int: ...
 
@@ -127,10 +127,10 @@ class ReceiveBuffer:
 
 
 class ResponseHead:
-    """The beginning of a reply.
+    """A response's status and headers.
 
     Attributes:
-        status: the final one: interim replies (RFC 9110 §15.2) are passed over.
+        status: the final status; interim responses (RFC 9110 §15.2) are skipped.
         closes_connection: whether the server ends the connection after this reply.
     """
 

@@ -28,10 +28,10 @@ _CERTIFICATE: Final = r"-----BEGIN CERTIFICATE-----[\w\s+/=]*-----END CERTIFICAT
 
 
 class Proxy(NamedTuple):
-    """A proxy that is asked to CONNECT.
+    """An HTTP proxy that is used with CONNECT.
 
     Attributes:
-        login: the value of the request's header; secret.
+        login: the value of the ``Proxy-Authorization`` header, which is secret.
         variable: the environment variable that it came from, for hints.
     """
 

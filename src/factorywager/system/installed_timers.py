@@ -1,4 +1,4 @@
-"""Find the backup timers that are installed, in the schedulers' own files, so that a removed one is gone at once."""
+"""Find the installed backup timers. The schedulers' own files are read, so the result is never stale."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ class InstalledTimer(NamedTuple):
 
     Attributes:
         words: its command line.
-        diagnosis: where its errors are, as a clause.
-        path: of its definition; ``None`` for cron.
+        diagnosis: a clause that tells the user where to find its errors.
+        path: the file that defines it; ``None`` for cron.
         skips_sleep: whether a run is dropped while the computer sleeps, as in the launchd agents of 1.4.0.
     """
 

@@ -1,7 +1,7 @@
 """Replace this process with the command of `fw run`.
 
-Nothing stands between the program and its caller then: the process number, the terminal, the signals and the
-descriptors are what they would be without us, and nothing of ours is left (execve(2)).
+After execve(2), no part of `fw` remains: the PID, terminal, signals and descriptors are the same as if the program had
+been run directly.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Program(NamedTuple):
 
     Attributes:
         argv: the command's name, looked up in the ``PATH`` of ``environment`` unless it has a slash, and its arguments.
-        environment: all of it.
+        environment: the complete environment.
     """
 
     argv: Sequence[bytes]

@@ -1,4 +1,4 @@
-"""Start the command of `run` on Windows, where no process can become another one; see `WindowsSupervisor`."""
+"""Start the command of `run` on Windows, which has no exec; see `WindowsSupervisor`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Functions of the C library that `os` lacks. `call` calls one at the least cost."""
+"""Functions of the C library that `os` lacks. `call` calls one with minimal overhead."""
 
 from __future__ import annotations
 

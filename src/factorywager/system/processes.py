@@ -25,7 +25,7 @@ class Command(NamedTuple):
 
     Attributes:
         argv: the program, absolute (see `find_program`), and its arguments.
-        environment: all of it; nothing is inherited.
+        environment: the complete environment; nothing is inherited.
         directory: where it runs; ``None`` for this process's current directory.
     """
 
@@ -35,7 +35,7 @@ class Command(NamedTuple):
 
 
 class ProcessResult(NamedTuple):
-    """A program that has ended.
+    """The exit status and output of a finished program.
 
     Attributes:
         status: its exit status; minus the signal's number if a signal ended it.
@@ -83,7 +83,7 @@ def python_argv(*arguments: str) -> list[str]:
 
 
 class RunProcess(Request[ProcessResult]):
-    """The request for a program that runs to its end.
+    """A request that runs a program to completion.
 
     Args:
         stdin_data: its standard input.

@@ -20,7 +20,7 @@ class ProjectCommandRunner:
     """Runs a project's commands without a shell, in the manifest's directory, under a deadline.
 
     Args:
-        directory: where it runs, and where a program is whose path is relative.
+        directory: the working directory, which relative program paths are resolved against.
         allowed: whether the project may start programs.
     """
 

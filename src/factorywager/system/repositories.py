@@ -1,4 +1,4 @@
-"""Finds work trees and repositories: ``.git`` is a file where they are apart (gitrepository-layout(5))."""
+"""Find git worktrees and repositories. ``.git`` is a file if the two are separate (gitrepository-layout(5))."""
 
 from __future__ import annotations
 

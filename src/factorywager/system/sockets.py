@@ -29,9 +29,9 @@ def describe_tls_error(error: ssl.SSLError, peer: str) -> str:
 
 
 class _DeadlineMixin:
-    """Mix-in for sockets: a call may take what is left of the request, so a drip of bytes cannot outlast the request.
+    """A socket mix-in that limits each call to the time left, so that a slow peer cannot exceed the deadline.
 
-    The timeout of a socket alone begins anew with each call.
+    A socket's own timeout restarts with each call.
     """
 
     deadline: Deadline
@@ -211,7 +211,7 @@ class SocketStream:
 
 
 class ServerSession:
-    """A conversation that begins with a login, for the length of a ``with`` block, on the calling thread.
+    """A blocking, logged-in connection that stays open for a ``with`` block.
 
     Args:
         log_in: logs in over the new stream, which is closed if this fails.

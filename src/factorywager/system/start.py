@@ -1,4 +1,4 @@
-"""`start`: the one way in which this process starts a program beside itself."""
+"""`start`: the single place where this process starts subprocesses."""
 
 from __future__ import annotations
 

@@ -57,14 +57,14 @@ _CALENDAR: Final = {"hourly": {"Minute": 17}, "daily": {"Hour": 12, "Minute": 17
 
 
 class ScheduledCommand(NamedTuple):
-    """A command of this program that a scheduler runs.
+    """An `fw` command that a scheduler runs.
 
     Attributes:
-        name: unique: each directory has its own.
-        purpose: for a person who looks through the timers.
+        name: the timer's name, which is unique for each directory.
+        purpose: the description shown in the scheduler.
         directory: where it runs.
-        words: of the command line, without the program.
-        environment: a scheduler has none of the variables of the user's shell.
+        words: the command's arguments, without the program.
+        environment: the variables to set, because a scheduler has none of those in the user's shell.
 
     .. versionadded:: 1.4
     """

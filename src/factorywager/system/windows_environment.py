@@ -1,6 +1,6 @@
-"""The names of environment variables on Windows, which ignores their case when it compares them, but keeps it.
+"""Preserve the case of environment variable names on Windows, which compares them case-insensitively.
 
-``os.environ`` has every name in capitals.  Programs such as Terraform (``TF_VAR_region``) need the original.
+``os.environ`` converts every name to upper case.  Programs such as Terraform (``TF_VAR_region``) need the original.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Find programs on Windows, and quote their arguments into one command line for CreateProcess.
 
-Every start of a program goes through `build_command_line`.  A program takes its line apart again as Microsoft's C
-runtime does.  For a batch file, which most of npm's programs are, CreateProcess starts cmd.exe, which reads the line as
-its own
-language first (CVE-2024-24576): an argument such as ``R&D`` would end the command and begin another.
+Every start of a program goes through `build_command_line`. Programs split that line by the rules of Microsoft's C
+runtime. For a batch file, which most of npm's programs are, CreateProcess starts cmd.exe, which reads the line as its
+own language first (CVE-2024-24576): an argument such as ``R&D`` would end the command and begin another.
 """
 
 from __future__ import annotations

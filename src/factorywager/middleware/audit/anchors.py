@@ -38,11 +38,11 @@ _MAX_SIZE: Final = 128  # bytes of an anchor
 
 
 class LogAnchor(NamedTuple):
-    """The end of a log at some time.
+    """The end position of a log at one point in time.
 
     Attributes:
         number: how many records it had.
-        mac: of the last one; it vouches for all before it.
+        mac: the last record's MAC, which also authenticates all earlier records.
         time: microseconds since 1970.
     """
 

@@ -1,4 +1,4 @@
-"""Keep checkpoints where no program of this user changes them unnoticed: in git, in OpenBao, with a time stamp."""
+"""Make checkpoints tamper-evident: commit them to git, save them in OpenBao, or get a trusted timestamp."""
 
 from __future__ import annotations
 

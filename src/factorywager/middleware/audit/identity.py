@@ -1,6 +1,6 @@
 """`describe_process`: describe this process for the audit log, whose segments contain it once for each process.
 
-Nothing of it is proved: a process can change its own name and environment.  The arguments of a command are left out,
+None of it is verified: a process can change its own name and environment.  The arguments of a command are left out,
 because they may hold secrets.
 """
 

@@ -23,13 +23,13 @@ _BACKOFF_SECONDS: Final = 10.0  # after a wait times out, no operation waits aga
 
 
 class AuditLog:
-    """An existing audit log; `switching` makes new ones.
+    """An existing audit log; `switching` creates one.
 
     Args:
         directory: contains its files.
 
     Attributes:
-        who: refers to this process in records.
+        who: the ID of this process in records.
         switches: the user's options when this process last wrote.
 
     .. versionadded:: 1.4

@@ -26,7 +26,7 @@ class PrunableSegments(NamedTuple):
 
     Attributes:
         segments: these files.
-        tree: of the records in them, and of those that were removed before.
+        tree: the Merkle tree of their records and of all those that were pruned earlier.
     """
 
     segments: list[Segment]

@@ -37,7 +37,7 @@ class LogReader:
     """Reads the log in a directory.
 
     Args:
-        seed: its first.
+        seed: the log's initial seed.
 
     .. versionadded:: 1.4
     """
@@ -96,7 +96,7 @@ class LogReader:
 
 
 class LineKeys:
-    """The keys of a segment's lines, in any order.
+    """Random access to the keys of a segment's lines.
 
     Args:
         step: the keys of the segment's first record.
@@ -140,8 +140,8 @@ def iter_events(log: str, entries: Iterable[AuditEntry]) -> Iterator[tuple[Audit
 class TimeCutoff:
     """Decides which records precede a point in time, although their timestamps may be out of order.
 
-    A program can be given any time (faketime(1)), and a clock can be put back.  So a record is from before only if it
-    is not earlier than those in front of it; any other one hides neither itself nor what is in front of it.
+    A program's clock can be faked (faketime(1)) or set back. So a record counts as being before the cutoff only if its
+    time is not earlier than that of the preceding records. A backdated record then hides neither itself nor them.
 
     Args:
         since: seconds since 1970.

@@ -42,9 +42,9 @@ class AuditRecorder:
     """Records operations, with their programs and outcomes; never a value, nor its length.
 
     Args:
-        log: it is on, or was a moment ago.
-        cache: the reads that it answers are counted.
-        is_required: refuse operations that cannot be recorded, whatever the user has chosen.
+        log: a log that is on, or was a moment ago.
+        cache: the cache whose hits are counted.
+        is_required: reject operations that cannot be recorded, regardless of the user's settings.
 
     .. versionadded:: 1.4
     """

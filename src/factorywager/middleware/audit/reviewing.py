@@ -16,7 +16,7 @@ _MIN_BASELINE: Final = 200  # records, before an hour without any is remarkable
 
 
 class Novelty(StrEnum):
-    """The reason for looking at a record."""
+    """The reason why a record is unusual."""
 
     PROGRAM = "new program"
     ENTRY = "first use of this entry by this program"

@@ -34,10 +34,10 @@ _MAX_FILE_SIZE: Final = 1 << 27  # bytes, eight times a segment
 
 
 class AuditAction(NamedTuple):
-    """An operation by a program on some secrets: what records that differ only in time and outcome share.
+    """An operation by a program on some secrets. Records that differ only in time and outcome share one.
 
     Attributes:
-        command: of the command line; empty for the library.
+        command: the `fw` subcommand; empty for the library.
         program: as `AuditEvent.program`.
     """
 
@@ -52,7 +52,7 @@ class Occurrences(NamedTuple):
 
     Attributes:
         times: microseconds since 1970.
-        lines: from 0.
+        lines: line numbers, from 0.
     """
 
     times: array[int]
@@ -64,10 +64,10 @@ class SegmentSummary(NamedTuple):
 
     Attributes:
         stamp: identifies the file that had these lines and no others; empty if there is no reliable one.
-        size: of the lines, in bytes, uncompressed.
+        size: the uncompressed size of the lines, in bytes.
         digest: their SHA-256.
         step: the keys of the segment's first record.
-        times: of each line, as `read_times` returns them.
+        times: the time of each line, as `read_times` returns them.
         programs: the program of each process, as JSON: it can be long, and only new lines need it.
     """
 

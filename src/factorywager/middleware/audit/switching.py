@@ -1,7 +1,7 @@
 """Turn the audit log on and off.
 
-The store in use at that moment keeps the log's first seed, in `ref.AUDIT`.  Checking the log and reading its names take
-this seed; the log's directory is not enough for either.
+The store in use at that moment keeps the log's first seed, in `ref.AUDIT`. The seed is needed to verify the log and to
+decrypt its names; the log's files alone allow neither.
 """
 
 from __future__ import annotations

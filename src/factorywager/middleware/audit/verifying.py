@@ -31,10 +31,10 @@ _ROUNDS: Final = 3  # writing after a damage shows it in another form, once
 
 
 class LogFault(NamedTuple):
-    """Something in a log that is not as it was written; see `DamagedRange`.
+    """A modified or missing part of a log; see `DamagedRange`.
 
     Attributes:
-        where: the file; or the memory that disagrees with the log.
+        where: the file, or the location of an anchor that does not match the log.
     """
 
     where: str
@@ -73,13 +73,13 @@ class LogVerdict(NamedTuple):
     """The result of a check.
 
     Attributes:
-        records: how many are there and whole.
+        records: the number of intact records.
         end: the number that the next record gets, as far as the files show.
         faults: what is wrong.
-        complete: the memory that reaches furthest; ``None`` if there is none, or something is wrong.
-        unasked: the memories that could not answer, and why.
+        complete: the anchor that confirms the most records; ``None`` if there is none, or if there are faults.
+        unasked: the anchor locations that were unavailable, each with the reason.
         notes: records about the log itself: when it was off, what could not be recorded.
-        accepted: what is wrong, and was accepted; see `accept`.
+        accepted: the faults that the user has acknowledged; see `accept`.
     """
 
     records: int

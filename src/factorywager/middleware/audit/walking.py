@@ -1,7 +1,7 @@
 """`check_segments`: check the segments of a log in order; if many were never checked, several at once.
 
-A segment contains the place where it begins, so it can be checked before those in front of it.  Afterwards that place
-is compared with their end.
+A segment records its starting position, so it can be checked independently. That position is compared with the end of
+the previous segment afterwards.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ def _check_in_parallel(segments: Sequence[Segment], start: RatchetStep, limit: i
 
 
 class _CheckWorker:
-    """A forked process that checks a share."""
+    """A forked process that checks some of the segments."""
 
     def __init__(self, share: Sequence[Segment], start: RatchetStep, limit: int) -> None:
         from ...system.supervision.child import fork_child

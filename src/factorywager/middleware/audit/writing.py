@@ -75,7 +75,7 @@ class LogWriter:
 
     Attributes:
         described_in_segment: the number of the last segment that contains a description of this process.
-        save_kernel_anchor: gives the kernel an anchor to remember (`anchors.make_kernel_writer`).
+        save_kernel_anchor: saves an anchor in the kernel keyring (`anchors.make_kernel_writer`).
 
     Raises:
         CorruptError: the state is damaged.

@@ -39,10 +39,10 @@ _MAX_TIMESTAMP: Final = float(2**32)  # seconds since 1970: not every file syste
 
 
 class VersionHistory(NamedTuple):
-    """The former values of one entry.
+    """The previous versions of one entry.
 
     Attributes:
-        versions: its former values, the oldest first.
+        versions: its previous versions, oldest first.
         latest: the last of them; ``None`` if there is none.
         replaced: when that one was replaced.
     """
@@ -60,16 +60,16 @@ class ExpiryRecord(NamedTuple):
 
 
 class Backdate(NamedTuple):
-    """When a restored value was first written, and when it was restored: a later change of the entry outdates this."""
+    """When a restored value was first written, and when it was restored. A later change to the entry invalidates it."""
 
     written: datetime
     since: datetime
 
 
 class HistoryArchive:
-    """The former values of one store's entries, and the expiry dates of the present ones.
+    """The previous versions of one store's entries, and the expiry dates of their current values.
 
-    Every method that writes is one change: a crash leaves all of it or nothing.
+    Every method that writes is one atomic transaction.
 
     Args:
         directory: where the vault is.

@@ -1,4 +1,4 @@
-"""`compare`: the differences between two values, as fingerprints of the whole, or of each part of JSON and of URLs."""
+"""`compare`: compare two values by fingerprint, as a whole or field by field for JSON and URLs."""
 
 from __future__ import annotations
 

@@ -49,8 +49,8 @@ class HistoryStore:
     date was given and is lost.
 
     Args:
-        store: an operating system's; it keeps the archive's key.
-        keeping: whether what is replaced is kept.  What is kept already can be read and restored in any case.
+        store: an OS keyring, which also keeps the archive's key.
+        keeping: whether to archive replaced values. Versions that are already archived can always be read and restored.
 
     .. versionadded:: 1.4
     """

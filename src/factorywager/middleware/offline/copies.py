@@ -29,7 +29,7 @@ class CachedValues(NamedTuple):
     """Values from a server.
 
     Attributes:
-        values: of the entries that there were.
+        values: the values of the entries that existed.
         since: when the first of them was read, in seconds since 1970.
     """
 

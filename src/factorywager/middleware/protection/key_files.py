@@ -37,10 +37,10 @@ _READ_TIMEOUT: Final = 10.0  # seconds
 
 
 class KeyFile(NamedTuple):
-    """One way to open the key.
+    """A protection key, encrypted to one identity file.
 
     Attributes:
-        path: of the identity file; absolute.
+        path: the absolute path of the identity file.
         plugin: the absolute path of its plugin; empty if it has none.
         wrapped: the key as an age file, which `age --decrypt --identity PATH` opens.
     """

@@ -44,8 +44,8 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
 class UserPrompter:
     """Prompts the user on the terminal or in a dialog, stating the purpose once. Use it in a ``with`` block.
 
-    While the block lasts, the deadlines that already exist stand still. From the first message until its end, the
-    prompts of other processes wait, so that an answer belongs to the purpose above it.
+    While the block lasts, existing deadlines are paused. From the first message until its end, the
+    prompts of other processes wait, so that it is clear which purpose a question belongs to.
 
     Args:
         purpose: see `describe_request`.

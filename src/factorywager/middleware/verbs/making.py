@@ -98,7 +98,7 @@ class _CreationLock:
     """Lets one caller at a time make an entry's value.
 
     Attributes:
-        thread, task: whose turn it is; a thread that runs no loop has no task.
+        thread, task: the current holder; ``task`` is ``None`` for a thread without an event loop.
     """
 
     def __init__(self) -> None:

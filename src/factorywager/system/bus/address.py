@@ -28,8 +28,8 @@ class BusAddress(NamedTuple):
     """The address of a bus.
 
     Attributes:
-        path: of its socket; an abstract one begins with NUL.
-        guid: of the server that this address is of; empty if the address has none.
+        path: the socket's path; an abstract socket's begins with NUL.
+        guid: the server's GUID; empty if the address has none.
     """
 
     path: str

@@ -131,7 +131,7 @@ class _Dial(Request[None]):
     """Connect a socket.
 
     connect(2) on a Unix socket with a time limit connects at once, or fails with EAGAIN while the listener's backlog is
-    full, and nothing signals room.  asyncio's `sock_connect` takes EAGAIN for a connection that is being made.
+    full, and there is no event to wait for. asyncio's `sock_connect` mistakes EAGAIN for a connection in progress.
     """
 
     __slots__ = ("_address", "_deadline", "_socket")

@@ -40,11 +40,11 @@ class ConnectBus(Request[Bus]):
 
 
 class BusCall(Request[list[IncomingMessage]]):
-    """Send calls together and wait for all their replies, errors among them.
+    """Send several calls together and wait for all their replies, including error replies.
 
     Args:
-        meanwhile: called once the calls are on their way; work that the replies do not have to wait for.
-        arrived: what has arrived is added to it, also if the connection ends before the rest; ``None`` is missing.
+        meanwhile: called after the calls are sent, to do other work while the replies are pending.
+        arrived: a list that receives the replies, even if the connection ends early; ``None`` marks a missing reply.
     """
 
     __slots__ = ("_arrived", "_bus", "_calls", "_deadline", "_meanwhile")

@@ -37,7 +37,7 @@ IN_CLOUD: Final = "only in the cloud, and was not downloaded"
 
 
 class FileErrors(NamedTuple):
-    """Turns an ``OSError`` into an error of this project, which names the file and has a hint.
+    """Translates an ``OSError`` into a `StoreError` that names the file and has a hint.
 
     Attributes:
         store: the store that the files belong to, if they belong to one.

@@ -1,8 +1,8 @@
 """Replace a file atomically, and detect changes that another program made in the meantime.
 
-A `FileDraft` is written beside the file, with its mode, owner, attributes and access list.  Then the two exchange
-names in one step (renameat2(2)), and the draft looks at what came out: if it is not what was expected, another program
-has changed the file, and they are exchanged back.  A draft never holds a value that the file did not.
+A `FileDraft` is written beside the file, with its mode, owner, attributes and access list. The two are then swapped
+atomically (renameat2(2)), and the displaced file is checked. If it does not have the expected contents, another program
+has changed it, and the two are swapped back. A draft never holds a value that the file did not.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ ContentMatcher: TypeAlias = Callable[[bytes], bool]
 
 
 class Permissions(NamedTuple):
-    """The rights to a file: its permissions, its owner and its group; ``None`` where that is not known."""
+    """A file's mode, owner and group; each is ``None`` if unknown."""
 
     mode: int
     uid: int | None = None
@@ -48,10 +48,10 @@ class Permissions(NamedTuple):
 
 
 class FileDraft(NamedTuple):
-    """A new version of the file at ``path``, which lies at ``at`` in the same directory.
+    """A new version of the file at ``path``, staged at ``at`` in the same directory.
 
     Attributes:
-        kind: what the file is to the user, and how its failures are reported; ``hints[ConflictError]`` is the hint for
+        kind: the file's name in messages, and how its errors are reported; ``hints[ConflictError]`` is the hint for
             a file that another program has changed.
     """
 

@@ -1,4 +1,4 @@
-"""`FileLock`: a lock on a file: one process at a time.  The system releases it if the process that holds it dies."""
+"""`FileLock`: an exclusive lock between processes. The system releases it if its holder dies."""
 
 from __future__ import annotations
 
@@ -44,9 +44,9 @@ def acquire(
 
 
 class FileLock:
-    """A lock that this process holds once it has obtained it.
+    """An open lock file, which this process may lock.
 
-    flock(2) locks belong to the open file, which a forked child shares: the child gives its descriptor back at once, or
+    flock(2) locks belong to the open file, which a forked child shares: the child closes its descriptor immediately, or
     the lock would last as long as the child.
     """
 

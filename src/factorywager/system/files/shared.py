@@ -1,4 +1,4 @@
-"""`SharedFile`: a file that stays open and that several processes write in turn, each under a lock that they share."""
+"""`SharedFile`: a file that several processes keep open, and write while holding a common lock."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from .descriptor import LOCK, PLAIN, FileErrors, flush_file, read_at, write_at
 
 
 class SharedFile:
-    """A private file, made if there is none.
+    """An open private file, created if it does not exist.
 
     Raises (as every method):
         AccessDeniedError, StorageFullError, PlatformError: the file system refuses it.

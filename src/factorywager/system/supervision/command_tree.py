@@ -1,8 +1,8 @@
 """`CommandTree`: the processes that a command has started, so that `run --watch` can end all of them.
 
 The command cannot get a process group of its own, which would take the terminal from the rest of its job. So its
-processes are found by their parents and, once those have exited, by a mark that they inherit. One that has started a
-new session, as a daemon or a browser does, has left the command; Ctrl-C does not reach it either.
+processes are found by their parents and, once those have exited, by a mark that they inherit. A process that starts a
+new session, as daemons and browsers do, no longer counts as part of the command; Ctrl-C does not reach it either.
 """
 
 from __future__ import annotations

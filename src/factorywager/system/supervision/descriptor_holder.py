@@ -1,8 +1,8 @@
 """`DescriptorHolder`: a process that holds our descriptors, so that the user's other programs can open them by a path.
 
-They cannot open ours: for a process that leaves no dump, ``/proc/PID/fd`` is root's alone (proc(5); ptrace(2), "Ptrace
-access mode checking").  A fork that allowed it would show its copy of our memory too, so this is a new interpreter,
-without our environment.  It never reads the files.
+They cannot open ours directly, because only root can read ``/proc/PID/fd`` of a non-dumpable process (proc(5);
+ptrace(2), "Ptrace access mode checking"). A dumpable fork would also expose its copy of our memory, so the holder is a
+new interpreter that does not get our environment. It never reads the files.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class DescriptorHolder:
     """The handle of a helper process that holds descriptors for other programs to open through ``/proc``.
 
     Attributes:
-        directory: where its descriptors are.
+        directory: the ``/proc`` directory that lists its descriptors.
 
     Raises:
         PlatformError: it cannot be started.

@@ -1,8 +1,8 @@
-"""Values as files that vanish with the program, also if we are killed.
+"""Temporary files for secrets, which are removed when the program exits, even if we are killed.
 
-A *memory file* (memfd_create(2)) is on no file system: its path is that of a descriptor, which ends with us.  It is
-sealed, so that it cannot be changed.  A *folder* is for programs that want a file's name, or follow its path, and for
-macOS: it is on a tmpfs or a `ram_disk`, and a process that waits for our end removes it.
+A *memory file* (memfd_create(2)) is on no file system: its path refers to a descriptor, which is closed when we exit.
+It is sealed, so that it cannot be changed. A *folder* is used on macOS, and for programs that need a file name or
+resolve the path. It is on a tmpfs or a `ram_disk`, and a helper process removes it after we exit.
 """
 
 # pathlib has no calls on descriptors
@@ -37,16 +37,16 @@ _IN_MEMORY: Final = (b"tmpfs", b"ramfs")
 
 
 class MemoryFiles:
-    """Files without a name.
+    """Anonymous memory files, which programs open by a descriptor's path.
 
     Args:
-        inherited: whether they are for the program that this process becomes, and not for one beside it.
+        inherited: whether they are for a program that this process execs, rather than for another process.
 
     Attributes:
-        directory: where their paths are.
+        directory: the directory of their paths.
 
     Raises:
-        PlatformError: no process can be started that holds them.
+        PlatformError: the `DescriptorHolder` cannot be started.
     """
 
     def __init__(self, *, inherited: bool = False) -> None:
@@ -63,7 +63,7 @@ class MemoryFiles:
         """Make a file, or renew it; returns its path, which holds while this process does.
 
         Raises:
-            PlatformError: the system has no such files.
+            PlatformError: the system does not support memory files.
         """
         try:
             if sys.platform == "darwin":
@@ -106,11 +106,11 @@ class MemoryFiles:
 
 
 class FileLink:
-    """A link at a path where there is nothing, to a file in memory.  Make it before any value is here: it forks.
+    """A symbolic link to a memory file. Create it before reading any secret, because it forks.
 
     Raises:
-        ConflictError: there is something.
-        PlatformError: the system has no such files.
+        ConflictError: the path already exists.
+        PlatformError: the system does not support memory files.
     """
 
     def __init__(self, path: str) -> None:
@@ -161,7 +161,7 @@ class FolderFiles:
         base: another place for the folder, which may be on a disk.
 
     Raises:
-        PlatformError: there is no place in memory for it.
+        PlatformError: no in-memory file system is available.
     """
 
     def __init__(self, environment: Mapping[str, str] = os.environ, base: str | None = None) -> None:

@@ -1,8 +1,8 @@
-"""`NamedPipe`: a named pipe that gives each reader an answer of its own, and vanishes with us, also if we are killed.
+"""`NamedPipe`: a FIFO that serves each reader separately, and is removed when we exit or are killed.
 
-A pipe has one content, however many read it.  So as soon as a reader has opened it, the path gets a new pipe, and the
-reader has the old one to itself.  A process of its own does that and nothing else: a program that opens the path before
-it has, which can take milliseconds on a busy machine, shares the previous reader's answer.
+All readers of a pipe share one stream. So as soon as a reader opens the path, a dedicated process puts a new pipe
+there, and the reader has the old one to itself. That can take milliseconds on a busy machine, and a program that opens
+the path in the meantime shares the previous reader's data.
 """
 
 # pathlib has no calls on descriptors
@@ -31,10 +31,10 @@ _LAST_READERS: Final = 0.2  # seconds in which a reader that has found the path,
 
 
 class NamedPipe:
-    """A pipe at a path where there is nothing.  Make it before any value is here: it forks.
+    """A FIFO at a new path. Create it before reading any secret, because it forks.
 
     Raises:
-        ConflictError: there is something.
+        ConflictError: the path already exists.
         AccessDeniedError, NotFoundError, PlatformError: it cannot be made.
     """
 

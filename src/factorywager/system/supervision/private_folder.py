@@ -1,4 +1,4 @@
-"""`open_private_folder`: a folder for values as files, in memory, or with the user's consent on disk."""
+"""`open_private_folder`: a folder for secret files, in memory or, if the user agrees, on disk."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A folder in memory on macOS, which has no tmpfs: a volume on a disk that is memory, mounted at a folder.
+"""Mount a RAM disk at a folder on macOS, which has no tmpfs.
 
 The commands are those of gopass (``pkg/tempfile/mount_darwin.go``), whose users report what changes in macOS:
 `diskutil` does not unmount what `mount` has mounted, and later versions replace `hdiutil`.

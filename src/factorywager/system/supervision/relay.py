@@ -21,7 +21,7 @@ STREAM_NAMES: Final = {(1,): "standard output", (2,): "standard error", (1, 2): 
 
 
 class OutputFilter(Protocol):
-    """A filter for the bytes: `matching.masker.Masker`."""
+    """A streaming filter for a program's output, such as `matching.masker.Masker`."""
 
     @property
     def holds(self) -> bool:
@@ -51,8 +51,8 @@ class OutputRelay:
 
     Attributes:
         filter: the filter, once it is made.
-        failure: what writing to ``target`` has failed with, other than that its reader is gone.
-        at_end: whether everything has been carried.
+        failure: the error from writing to ``target``, unless it was a broken pipe.
+        at_end: whether the whole stream has been relayed.
     """
 
     def __init__(self, source: int, target: int, make_filter: Callable[[], OutputFilter]) -> None:

@@ -9,8 +9,8 @@ class ReloadPolicy(Protocol):
     """How to signal or restart a running program when its values change.
 
     Attributes:
-        signal: the signal that it gets.
-        restarts: whether it is to end then, because another takes its place.
+        signal: the signal to send to the program.
+        restarts: whether the program is expected to exit, so that it can be restarted.
     """
 
     signal: int

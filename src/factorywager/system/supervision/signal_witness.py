@@ -1,10 +1,10 @@
 """A helper process that tells whether a signal reached our whole process group or only us.
 
-A terminal signals the group at Ctrl-C, and `kill PID` only us.  Linux tells these apart for who waits for the signal,
-macOS does not (``psignal_internal`` in ``kern_sig.c`` of XNU), and neither does for `kill -PGID`.  So a process of the
-group that lets every signal wait is asked whether this one is there.
+Ctrl-C signals the whole group, but `kill PID` only us. Linux lets the receiver tell these apart, macOS does not
+(``psignal_internal`` in XNU's ``kern_sig.c``), and neither can identify `kill -PGID`. So a helper in our group blocks
+every signal, and we ask it whether this one is pending there too.
 
-It also ends the program when we are killed, which Linux alone does itself (prctl(2), PR_SET_PDEATHSIG).
+It also kills the program if we are killed, which only Linux can do natively (prctl(2), PR_SET_PDEATHSIG).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The streams of a program that pass a relay: through a pipe, or a pseudo-terminal in a terminal's place."""
+"""Open the pipes that carry a program's output to a relay, or pseudo-terminals if our output is a terminal."""
 
 # pathlib has no calls on descriptors
 
@@ -26,10 +26,10 @@ class ProgramStream(NamedTuple):
     """The pipe or terminal between a program and one or two of its standard descriptors.
 
     Attributes:
-        descriptors: the descriptors of the program; two if our caller has one file behind both.
-        target: our own descriptor.
+        descriptors: the program's descriptor numbers; two if our stdout and stderr are the same file.
+        target: our descriptor that the output is relayed to.
         program_end: the program's side.
-        supervisor_end: ours.
+        supervisor_end: our side.
         terminal: whether it is a pseudo-terminal.
     """
 

@@ -1,9 +1,9 @@
 """`Supervisor`: run a program as a child process, transparently to our caller.
 
-Signals that are sent to us alone go on to the program, once.  Those that the terminal sends reach it without us, as it
-is in our process group; a `GroupSignalProbe` tells them apart.  The program stays in that group, so that the terminal
-stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`).  A program that may be
-restarted is ended together with its descendants (`CommandTree`).
+Signals that are sent only to us are forwarded to the program, once. Those that the terminal sends reach it without us,
+as it is in our process group; a `GroupSignalProbe` tells them apart. The program stays in that group, so that the
+terminal stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`). A program that
+may be restarted is ended together with its descendants (`CommandTree`).
 """
 
 from __future__ import annotations
@@ -41,11 +41,11 @@ class Supervisor:
     """Starts one program, forwards signals and output, and waits for it to exit.
 
     Args:
-        make_filter: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
-        reload_policy: what is to be done when what the program was given changes.
+        make_filter: creates a stream's filter, given the stream's name; ``None`` disables filtering.
+        reload_policy: what to do when the program's values change.
 
     Attributes:
-        replaced: whether the program has ended because another is to take its place.
+        replaced: whether the program was stopped so that it can be restarted.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""`TerminalSession`: a program on a pseudo-terminal, which controls it in place of the caller's terminal.
+"""`TerminalSession`: run a program with a pseudo-terminal as its controlling terminal.
 
 Three processes take part::
 
@@ -38,7 +38,7 @@ _PID: Final = struct.Struct("=i")
 
 
 class TerminalSession:
-    """A pseudo-terminal in the place of the terminal that is our standard input and output.
+    """A pseudo-terminal between a program and the terminal on our standard input and output.
 
     Attributes:
         interrupt: SIGINT or SIGQUIT if the user has interrupted the program with a key, else 0.

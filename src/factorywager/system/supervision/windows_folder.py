@@ -1,7 +1,7 @@
-"""`WindowsFolder`: values as files on Windows, in a private folder that may reach the disk.
+"""`WindowsFolder`: temporary files for secrets on Windows, in a private folder that may be written to disk.
 
 FILE_FLAG_DELETE_ON_CLOSE is of no use for the values: such a file opens only with FILE_SHARE_DELETE, which ``fopen``
-and Python do not pass.  So a second process waits for our end and deletes the folder.  If that is killed too, or the
+and Python do not pass.  So a second process waits for us to exit and deletes the folder.  If that is killed too, or the
 power fails, the next `run` or `edit` deletes it: a folder is in use only while the lock file beside it is held open.
 """
 

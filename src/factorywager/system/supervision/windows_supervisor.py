@@ -35,12 +35,12 @@ class WindowsSupervisor:
     """Starts one program, forwards its output, and waits for it to exit.
 
     Args:
-        make_filter: makes the filter of an output stream, whose name it gets; ``None`` leaves all as they are.
+        make_filter: creates a stream's filter, given the stream's name; ``None`` disables filtering.
         reload_policy: when it is due, the program's whole process tree is terminated.
         show: writes filtered text to a console; without it, a console gets the bytes.
 
     Attributes:
-        replaced: whether the program has ended because another is to take its place.
+        replaced: whether the program was stopped so that it can be restarted.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""`Prompts`: questions to the person at the terminal."""
+"""`Prompts`: ask the user questions at the terminal."""
 
 from __future__ import annotations
 

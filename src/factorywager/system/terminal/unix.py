@@ -1,4 +1,4 @@
-"""`Terminal`: an answer typed or pasted at a Unix terminal, straight into locked memory."""
+"""`Terminal`: read typed or pasted input from a Unix terminal directly into locked memory."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class Terminal:
     """The controlling terminal, whatever stdin and stdout are connected to.
 
     Raises:
-        OSError: there is none: cron, CI, a service.
+        OSError: there is no controlling terminal, as in cron, CI or a service.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""`Console`: an answer typed or pasted at a Windows console, key by key into locked memory, with a deadline."""
+"""`Console`: read typed or pasted input from a Windows console into locked memory, with a deadline."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class Console:
     """The console that this process is attached to, whatever stdin and stdout are connected to.
 
     Raises:
-        OSError: there is none: a service, an SSH command without a terminal.
+        OSError: there is no console, as in a service or an SSH command without a terminal.
     """
 
     def __init__(self) -> None:

@@ -33,11 +33,11 @@ _CHUNK_SIZE: Final = 1 << 15  # bytes that are taken apart at once: they stay in
 
 
 class RecordPosition(NamedTuple):
-    """A place between two records.
+    """A position between two records.
 
     Attributes:
         step: the keys of the next record.
-        last_mac: the code of the last one.
+        last_mac: the MAC of the previous record.
     """
 
     step: RatchetStep
@@ -45,7 +45,7 @@ class RecordPosition(NamedTuple):
 
 
 class DamagedRange(NamedTuple):
-    """A place where the lines are not the records that were written.
+    """A range of lines in which records were modified, inserted or removed.
 
     Attributes:
         line: the first of these lines in the segment, from 1; if records are missing without a trace, the next one.
@@ -89,9 +89,9 @@ class CheckedSegment(NamedTuple):
     """The result of checking one segment.
 
     Attributes:
-        end_position: after its last record.
-        valid_lines: the lines that are records.
-        log_events: those that are about the log itself, by line, from 1.
+        end_position: the position after its last record.
+        valid_lines: the lines that are intact records.
+        log_events: the records about the log itself, by line number, from 1.
     """
 
     end_position: RecordPosition

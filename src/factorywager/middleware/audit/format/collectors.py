@@ -1,7 +1,6 @@
-"""The formats of log collectors: a function for each, from an `AuditEvent` to the bytes of one message.
+"""Formatters for log collectors. Each encodes an `AuditEvent` as one message.
 
-Every format contains the log's identity and the record's number, so that a collector recognizes an event that it gets
-twice.
+Every format contains the log's identity and the record's number, so that a collector can detect duplicates.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`AuditEvent`: a record of the audit log with its names and its process, as collectors of logs receive it."""
+"""`AuditEvent`: an audit record with its decrypted names and its process, as exported to log collectors."""
 
 from __future__ import annotations
 

@@ -3,8 +3,8 @@
 A writer erases each key after use.  A stolen copy of the log's directory can therefore forge later records, but neither
 change nor read earlier ones: the forward integrity of Bellare and Yee (1997).
 
-The keys come in strides: one call of SHAKE256 (FIPS 202) makes those of `STRIDE` records, and the seed of the next
-stride.  So the keys of a record far away are found in few steps, whatever has become of the records before it.
+Keys are derived in batches called strides: one call of SHAKE256 (FIPS 202) yields the keys of `STRIDE` records and the
+seed of the next stride. So a distant record's key can be derived in few steps, even if earlier records are lost.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ KEYS_BYTES: Final = STRIDE * KEY_BYTES
 
 
 class RatchetStep(NamedTuple):
-    """The keys at one record.
+    """The state of the ratchet at one record.
 
     Attributes:
-        number: the record's.
-        seed: of the next stride.
-        keys: those of this stride from this record on; the used ones are gone.
+        number: the record's number.
+        seed: the seed of the next stride.
+        keys: the remaining keys of this stride, starting with this record's.
     """
 
     number: int
@@ -71,10 +71,10 @@ def derive_stride(seed: bytes) -> tuple[bytes, bytes]:
 
 
 class RecordKeys:
-    """The keys of any record from a step on, in any order.
+    """Random access to the keys of all records from a given step on.
 
     Args:
-        step: the earliest.
+        step: the state at the earliest record that is needed.
     """
 
     def __init__(self, step: RatchetStep) -> None:

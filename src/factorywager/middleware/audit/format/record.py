@@ -4,9 +4,9 @@
 
     {"n":17,"t":1766215703123456,"op":"get","who":"5be0c1d2","store":"vault","end":"ok","us":21,"of":"q3Jt…","code":"…"}
 
-``of`` names the entries and is encrypted: like the vault's directory, the log's shows no names.  A log with clear names
-has an object there.  ``code`` is a keyed BLAKE2b over the file's bytes from the previous record's code up to this
-member, so each record vouches for all before it.
+``of`` names the entries and is encrypted: like the vault, the log's files reveal no names. With ``--clear-names``, it
+is a plain object. ``code`` is a keyed BLAKE2b over the file's bytes from the previous record's code up to this member,
+so each record authenticates all earlier ones.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class RecordDraft(NamedTuple):
 
     Attributes:
         op: the operation: a verb of the library, or something that is done to the log itself.
-        members: of the record, each with a comma before it.
+        members: the record's other JSON members, each preceded by a comma.
         of: an object with the names of the entries, and other members that may name them; encrypted.
     """
 
@@ -59,7 +59,7 @@ class LogRecord(NamedTuple):
     """The contents of a record.
 
     Attributes:
-        number: its place in the log.
+        number: its position in the log.
         time: microseconds since 1970, by the writer's clock.
         op: see `RecordDraft`.
         members: all of its members; ``of`` is in the clear, or missing if it cannot be decrypted.

@@ -1,4 +1,4 @@
-"""Time stamps of RFC 3161: the request, and a first look at the answer.
+"""Build RFC 3161 timestamp requests, and do a basic check of the reply.
 
 To rely on a stamp, check its signature with ``openssl ts -verify`` and the authority's certificate.
 """

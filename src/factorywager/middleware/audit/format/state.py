@@ -1,4 +1,4 @@
-"""`LogState`: the data for writing the next record of an audit log: one block of bytes, rewritten at each record."""
+"""`LogState`: what is needed to write the next audit record. It is one block of bytes, rewritten for each record."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ class LogState(NamedTuple):
     """The end of a log, and its options.
 
     Attributes:
-        log: its identity, 16 hexadecimal digits.
+        log: its ID, 16 hexadecimal digits.
         step: the keys of the next record.
-        last_mac: the code of the last one.
-        segment: the number of the file that is written.
-        size: of that file, in bytes, as the last writer left it.
-        anchored_number: the number of the next record, when a store last remembered the log's end.
+        last_mac: the MAC of the last record.
+        segment: the number of the current segment file.
+        size: that file's size in bytes, as the last writer left it.
+        anchored_number: the number of the next record at the time an anchor was last saved to a store.
         anchored_at: when that was, in microseconds since 1970.
         switches: the user's options: `ON`, `REQUIRED`, …
         store: the name of the store that has the log's first seed.

@@ -1,4 +1,4 @@
-"""`MerkleTree`: the Merkle tree hash of RFC 6962, section 2.1, over records as they come."""
+"""`MerkleTree`: the Merkle tree hash of RFC 6962, section 2.1, computed incrementally over the records."""
 
 from __future__ import annotations
 

@@ -136,8 +136,8 @@ class Exchange:
     Attributes:
         replies: one for each call, in the order of the calls; ``None`` until it arrives.
         error: why no more replies will arrive, if that is certain.
-        settled: whether the last reply or the error is here.
-        on_settled: called once, when that is so.
+        settled: whether the last reply has arrived, or the exchange has failed.
+        on_settled: called once, when ``settled`` becomes true.
     """
 
     __slots__ = ("_missing", "error", "on_settled", "replies", "serials", "settled")
@@ -174,7 +174,7 @@ class Exchange:
 
 
 class Subscription:
-    """Signals of one kind, in the order in which they arrived, until they are taken."""
+    """A queue of the signals that match a filter, in order of arrival."""
 
     __slots__ = ("_size", "accepts", "error", "messages", "on_message", "vital")
 
@@ -212,7 +212,7 @@ class Subscription:
 
 
 class Router:
-    """Hands what arrives on one connection to the callers that wait for it.
+    """Dispatches a connection's incoming messages to the callers that wait for them.
 
     A reply counts only if the bus itself sent it, or a connection that owns the name in question or has owned it:
     dbus-daemon's policy for session buses passes on unrequested replies (session.conf, ``eavesdrop="true"``), and their

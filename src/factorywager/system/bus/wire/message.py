@@ -1,4 +1,4 @@
-"""Messages of D-Bus: method calls are written, and values are read from untrusted bytes.
+"""Marshal D-Bus method calls, and unmarshal values from untrusted bytes.
 
 Readers that trust their peer can be made to append for ever (an array ``a()``, whose elements take no room), and a
 message of 128 MiB can become gigabytes of Python objects.  Here every length is checked against the bytes that are
@@ -84,7 +84,7 @@ class ValueReader:
     """Reads the values of one message: structs as tuples, variants as tuples of signature and value.
 
     Args:
-        raw: the whole message, from whose beginning values are aligned.
+        raw: the whole message, because values are aligned relative to its start.
     """
 
     def __init__(self, raw: bytes, *, little_endian: bool) -> None:
@@ -276,7 +276,7 @@ class MethodCall:
 
     Args:
         path: the object.
-        name: the bus name of the program that has it.
+        name: the destination's bus name.
         signature: the types of the arguments.
 
     Attributes:

@@ -37,10 +37,10 @@ class IncomingMessage:
 
     Attributes:
         kind: METHOD_RETURN, ERROR or another message type.
-        fields: the header's, by their codes; those that it does not have are missing.
+        fields: the header fields that are present, by code.
         raw: all its bytes.
         start: where its body begins.
-        position: how many messages had arrived on its connection when it did, itself included; set by `Router`.
+        position: its position among the messages received on its connection, from 1; set by `Router`.
     """
 
     __slots__ = ("_body", "fields", "kind", "little_endian", "position", "raw", "start")
@@ -87,7 +87,7 @@ class IncomingMessage:
 
 
 class MessageFramer:
-    """Cuts what is read from a connection into messages."""
+    """Splits a connection's byte stream into messages."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
