@@ -1,10 +1,10 @@
 """A table of additional credential formats: issuer, kind, literal markers and regular expression.
 
-A row has the issuer's mark, alphabet and length as the issuer documents them, announces them for secret scanning or
-makes them in public source code; a few are as independent scanners have them.  Names end with some marks, such as
-``key_``: their rows have fewer than four characters of it, so that the engine looks for the whole shape.
+Markers, alphabets and lengths come from the issuers' documentation, secret scanning announcements and public source
+code; a few come from independent scanners. Some markers, such as ``key_``, are also common in identifiers. Their rows
+list fewer than four characters of the marker, which makes the search engine use the whole pattern.
 
-The rows are data; `detection.tokens` makes kinds of them.
+`detection.tokens` turns each row into a `TokenKind`.
 
 .. versionadded:: 1.4
 """

@@ -1,7 +1,7 @@
 """Positions that always hold a credential: command options, call arguments and parts of documents.
 
-Each position without a telling name is one row of a table, as `position.CredentialPosition` explains.  `assignments`
-finds those with one, such as ``--password``.
+The table has a `position.CredentialPosition` for each position that no secret-like name identifies. `assignments` finds
+those that have such a name, like ``--password``.
 
 .. versionadded:: 1.4
 """

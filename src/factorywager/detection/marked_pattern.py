@@ -1,7 +1,7 @@
-"""`MarkedPattern`: a regular expression that is compiled when a text first needs it.
+"""`MarkedPattern`: a regular expression that is compiled only when a text could match it.
 
-To compile all expressions that judge a value takes a quarter of the instructions for which the command of
-`run --broker` waits, and the values of a usual environment need few of them.
+Compiling all classification patterns would be a quarter of the startup instructions of `run --broker`, and a typical
+environment needs few of them.
 
 .. versionadded:: 1.4
 """
@@ -16,9 +16,9 @@ class MarkedPattern:
     """A lazy `re.Pattern` that is compiled only once a text contains its literal markers.
 
     Args:
-        expression: over text.
-        marks: literal texts that are in every match; of a tuple, one is.  In small letters if the expression ignores
-            case.
+        expression: a `str` regular expression.
+        marks: literals that every match contains; a tuple lists alternatives. They must be lowercase if the expression
+            ignores case.
     """
 
     def __init__(self, expression: str, *marks: str | tuple[str, ...]) -> None:

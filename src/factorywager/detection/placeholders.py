@@ -1,4 +1,4 @@
-"""Texts that stand where a secret is to be written: ``changeme``, ``<your-key>``, ``xxx``.
+"""Recognize placeholders for secrets, such as ``changeme``, ``<your-key>`` and ``xxx``.
 
 .. versionadded:: 1.4
 """

@@ -30,15 +30,15 @@ _ARGUMENTS: Final = re.compile(rb"[\"']([^\s\"']{6,200})[\"']")
 
 
 class CredentialPosition:
-    """A place for a credential.
+    """A pattern for a position where a credential is expected.
 
     Attributes:
-        what: its name in a report.
-        marks: literal texts, one of which stands in each such place.
-        rest: an expression for the text after the mark, with the value in a group ``double``, ``single``, ``back`` or
-            ``bare``, or several in a group ``arguments``.  All its repetitions are bounded.
-        before: an expression for the text that ends with the mark; if it has the value, ``rest`` has none.
-        min_appearance: the least secret look that the value may have.
+        what: its description in reports.
+        marks: literals, one of which occurs at every such position.
+        rest: a regular expression for the text after the marker. It captures the value in a group named ``double``,
+            ``single``, ``back`` or ``bare``, or several values in ``arguments``. All repetitions are bounded.
+        before: a regular expression for the text that ends with the marker. It may capture the value instead.
+        min_appearance: how secret-like a value must look to be reported.
     """
 
     def __init__(

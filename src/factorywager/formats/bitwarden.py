@@ -1,6 +1,6 @@
-"""Bitwarden's unencrypted JSON export, and the same items as `bw list items` prints them.
+"""Bitwarden's unencrypted JSON export, and the output of `bw list items`.
 
-Logins, cards, identities, SSH keys, notes and custom fields are read.  Items in the trash are found too, and stay.
+Reads logins, cards, identities, SSH keys, notes and custom fields. Items in the trash are reported but not moved.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def _values(document: Document) -> dict[str, str]:
 
 
 class _KeyNamer:
-    """Makes the keys of the values: replaces each number in a path by the name that the export has for it."""
+    """Builds readable keys by replacing each list index in a path with the item's or field's name."""
 
     def __init__(self, items: list[Any]) -> None:
         self._items = make_unique_paths(get_str(item, "name") for item in items)

@@ -1,8 +1,7 @@
-"""Proposes which values of a file are secrets and which are configuration; the user decides.
+"""Classify a file's values as likely secrets or as configuration. The user makes the final decision.
 
-The signs of a secret, the most reliable first: what the file's format knows, the shape that its issuer gave it
-(`detection.tokens`), a password within it, its name, and a random look.
-
+The evidence, most reliable first: what the file format specifies, a known token format (`detection.tokens`), an
+embedded password, a secret-like name, and a random appearance.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
-"""Find the names of a table's values, and the passwords among them.
+"""Identify the header row of a table, and the columns or fields that contain passwords.
 
-One column that is called a password, in any of many languages, or that the user names,
-shows which line names the columns.  A row is named by its title, else by its site, else by its first column.
+The header row is recognized by a password column, either in one of many languages or specified by the user. A row is
+named after its title, or else its site, or else its first column.
 
-Other tables have the names beside the values.  Enpass writes a row as ``TITLE,FIELD,VALUE,FIELD,VALUE``, with a ``*``
-before the names of secrets, and perhaps a note at its end.  Zoho Vault and LastPass write a login into one field, as
-lines of ``NAME:VALUE``.
+Some tables have labels next to the values instead. Enpass writes a row as ``TITLE,FIELD,VALUE,FIELD,VALUE``, with a
+``*`` before the labels of secrets and an optional note at the end. Zoho Vault and LastPass write a login into one
+field, as ``NAME:VALUE`` lines.
 
 .. versionadded:: 1.4
 """
@@ -129,14 +129,14 @@ def is_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> bool:
 
 
 class Columns(NamedTuple):
-    """The columns of a table, by their numbers from 0.
+    """The roles of a table's columns, as zero-based indexes.
 
     Attributes:
-        names: their names; empty for a column without one that can be shown.
-        passwords: those that have passwords.
-        password_metadata: those with other facts about a password, such as the name of its field in a page.
-        title: the one that names the rows; ``None`` if there is none.
-        first: the one that names a row without a title and without a site.
+        names: the column names; empty for a column whose name is missing or unsafe to show.
+        passwords: the password columns.
+        password_metadata: columns that only describe a password, such as the name of its form field.
+        title: the column that names the rows, if any.
+        first: the column that names a row that has neither a title nor a site.
     """
 
     names: Sequence[str]

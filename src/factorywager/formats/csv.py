@@ -1,7 +1,7 @@
-"""CSV files: tables whose columns are named, as spreadsheets, browsers, password managers and people write them.
+"""CSV files with a header row, as written by spreadsheets, browsers, password managers and people.
 
-A value's key consists of its row's name and its column's; see `parse_header_row`.  A table in which nothing names the
-columns is refused, because its first line may be the first secret.  A title may stand above that line.
+A value's key consists of its row name and column name; see `parse_header_row`. A table without a header is rejected,
+because its first line may already contain a secret. A title line may precede the header.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""``.env`` files, read as python-dotenv reads them, so that the values are those that the files' programs get.
+"""``.env`` files, parsed like python-dotenv so that the values match what applications get.
 
-Node (``--env-file``), Bun and docker compose read some lines differently; a remark tells the user.
-The tests run all three.
+Node (``--env-file``), Bun and docker compose parse some lines differently, and such values get a remark. The tests
+compare against all three.
 """
 
 from __future__ import annotations

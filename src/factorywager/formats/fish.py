@@ -1,6 +1,6 @@
-"""fish scripts (``config.fish``): the variables that ``set`` and ``export`` give one value.
+"""fish scripts (``config.fish``): variables that ``set`` or ``export`` assigns a single value.
 
-Nothing is run.  Values that fish would expand (``(…)``, ``$NAME``, ``~``) and lists stay.
+Nothing is executed. Lists, and values that fish would expand (``(…)``, ``$NAME``, ``~``), are left in the file.
 """
 
 from __future__ import annotations

@@ -9,12 +9,12 @@ from ..model.named_tuple import NamedTuple
 
 
 class Slot(NamedTuple):
-    """The place where a value is written.
+    """The location of a value in a file, and how to write a replacement there.
 
     Attributes:
-        begin, end: byte offsets of the text to replace: the written value, including its quotes.
-        write: returns a new value as it must be written there, quoted or escaped; raises `ArgumentValueError` for
-            text that the format cannot hold.
+        begin, end: byte offsets of the text to replace, including its quotes.
+        write: quotes or escapes a new value for this location. Raises `ArgumentValueError` if the format cannot
+            represent it.
     """
 
     begin: int
@@ -23,11 +23,11 @@ class Slot(NamedTuple):
 
 
 class ValueOrigin(NamedTuple):
-    """The reason why a value differs from the text in the file.
+    """Explains why a value differs from the text in the file.
 
     Attributes:
-        what: a few words for it: ``made of ${HOME}, which this file does not set``.
-        outside: whether the value itself, or a part of it, is not in the file.
+        what: a short description, such as ``made of ${HOME}, which this file does not set``.
+        outside: whether all or part of the value comes from outside the file.
 
     .. versionadded:: 1.4
     """
@@ -37,7 +37,7 @@ class ValueOrigin(NamedTuple):
 
 
 class ValueOwner(NamedTuple):
-    """The service and the name under which a file's own tool knows a value; it will ask for them again.
+    """The service and name that the file's own tool uses to look a value up.
 
     .. versionadded:: 1.4
     """
@@ -51,17 +51,17 @@ class FoundValue(NamedTuple):
 
     Attributes:
         key: its name, unique within the file: ``API_TOKEN``, ``default.aws_secret_access_key``.
-        value: as the file's own tool reads it.
+        value: the value, as the file's own tool reads it.
         line: its line, counted from 1; ``None`` if the format has no lines.
         places: every place where it is written; empty if the file cannot be rewritten in place (a KeePass database).
-        remarks: sentences for the user to read before the value is taken; they never contain a value.
-        secret: whether the format knows the value to be a secret, or to be none; ``None`` if it knows neither.
-        beside: a name that stands beside the value, as in ``- NAME=value``; ``None`` if only the key names it.
-        origin: see `ValueOrigin`; ``None`` if the value stands in the file.
-        others: the values of other lines with this name, which do not count; they stay in the file.
+        remarks: warnings to show before the value is imported. They never contain a value.
+        secret: whether the format defines the value as a secret; ``None`` if the format does not say.
+        beside: a name next to the value, as in ``- NAME=value``; ``None`` if only the key names it.
+        origin: see `ValueOrigin`; ``None`` if the file contains the value literally.
+        others: the values of duplicate lines that this one overrides. They stay in the file.
         other_places: the places of ``others``, in a ``.env`` file.
         owner: the entry that the value belongs to, if the file's tool has services, too.
-        title: a name that tells more than the key, for the entry: ``GitHub.password`` for ``items[3].login.password``.
+        title: a more descriptive entry name: ``GitHub.password`` for ``items[3].login.password``.
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
 
     .. versionchanged:: 1.4

@@ -31,7 +31,7 @@ _FILLERS: Final = ("", "x-oauth-basic", "x", "X")
 
 
 class _Line(NamedTuple):
-    """One secret of a line: its password, or its user where the token stands there."""
+    """The secret in one line: the password, or the user name if that is a token."""
 
     key: str
     password: str

@@ -1,4 +1,4 @@
-"""INI files whose tool is not known: read by `configparser`, with remarks where other tools read something else."""
+"""Generic INI files, parsed by `configparser`. A value gets a remark if other tools would parse it differently."""
 
 from __future__ import annotations
 

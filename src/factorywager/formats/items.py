@@ -1,4 +1,4 @@
-"""What the items of all password managers share: accounts, notes, cards, attachments and seeds of one-time codes."""
+"""Helpers for password managers' exports: account names, notes, cards, attachments and one-time password seeds."""
 
 from __future__ import annotations
 

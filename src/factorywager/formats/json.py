@@ -1,6 +1,6 @@
-"""JSON files: every text and number, under its path, and titles for the logins in a list.
+"""JSON files: every string and number, keyed by its path. Logins in a list also get titles.
 
-Comments and last commas are no mistakes; see `json_text`.
+Comments and trailing commas are accepted; see `json_text`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""KeePass databases (``.kdbx``, versions 3 and 4), read by pykeepass; they cannot be rewritten in place.
+"""KeePass databases (``.kdbx``, versions 3 and 4), read with pykeepass. They cannot be rewritten in place.
 
-The file itself sets how much work deriving its key takes.  A file that demands more than people choose is refused,
-because it could take hours, or all memory.
+The file specifies its own key derivation cost. An unrealistically high cost is rejected, because it could take hours or
+exhaust memory.
 """
 
 from __future__ import annotations

@@ -28,7 +28,7 @@ _UNSUPPORTED: Final = "contains a KeePass placeholder that is not supported"
 
 
 class UnresolvedError(Exception):
-    """A value has no fixed text; the argument says why, without any part of it."""
+    """A placeholder has no fixed value. The message gives the reason, and never any part of the value."""
 
 
 class EntryFields(NamedTuple):

@@ -1,7 +1,7 @@
-"""python-keyring's file of servers without a keyring, ``keyring_pass.cfg``: a section for each service, base64 in it.
+"""``keyring_pass.cfg``, python-keyring's fallback file on machines without a keyring. Each service is an INI section.
 
-`keyrings.alt` writes the names of services and users with ``_2E`` for a dot, and the passwords as base64 on lines of
-their own.  An option's name has no capitals, so a user's has none either.
+`keyrings.alt` escapes service and user names (``_2E`` for a dot), and writes passwords as base64 on separate lines. INI
+option names are lowercased, so user names are too.
 
 .. versionadded:: 1.4
 """

@@ -1,8 +1,8 @@
-"""Decode the base64 members of Kubernetes manifests and of cloud CLI output.
+"""Decode the base64 fields of Kubernetes manifests and of cloud CLI output.
 
-The ``data`` of a ``kind: Secret`` is base64, and kubectl refuses the whole file for anything else there
-(kubernetes.io/docs/concepts/configuration/secret).  So its values are read as a program in the cluster gets them, and
-written back as base64.  `_CLOUD_BASE64_MEMBERS` has the members of clouds.
+The ``data`` of a ``kind: Secret`` must be base64, or kubectl rejects the whole file
+(kubernetes.io/docs/concepts/configuration/secret). So these values are decoded when read and encoded again when
+written. `_CLOUD_BASE64_MEMBERS` lists the base64 fields of cloud CLIs.
 
 .. versionadded:: 1.4
 """

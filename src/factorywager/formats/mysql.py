@@ -1,6 +1,6 @@
-"""Option files of MySQL and MariaDB (``~/.my.cnf``), as their clients read them: `my_default.c` in both sources.
+"""MySQL and MariaDB option files (``~/.my.cnf``), parsed as their clients do (`my_default.c` in both projects).
 
-They know bytes and not characters: a no-break space of Latin-1 is white space, also where it is half of a letter.
+The clients work on bytes, so Latin-1's no-break space is whitespace even when it is part of a multibyte character.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def recognizes(file: str) -> bool:
 
 
 class _Option(NamedTuple):
-    """One option with its value; the places are bytes of the file."""
+    """One option and its value, with byte offsets into the file."""
 
     key: str
     value: str

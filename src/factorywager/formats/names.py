@@ -1,7 +1,7 @@
 """Redact the parts of a file's keys that look like secrets, so that the keys are safe to show.
 
-A key is printed, listed, stored as an entry's name and written into references.  The formats take names only from
-where they define them, but people put tokens there too: as a login, as a member's name, as a title.
+Keys are printed, used as entry names and written into references. They are built only from fields that a format defines
+as names, but people put tokens there too: in user names, object keys and titles.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Nested values: flattened into one mapping, and read without trusting their shape."""
+"""Flatten nested values into one mapping, and access them without assuming their types."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""``~/.npmrc``: npm's own INI dialect (its package `ini`), with ``${VAR}`` from the environment; a token per registry.
+"""``~/.npmrc``: npm's INI dialect (the `ini` package), with ``${VAR}`` expansion and one token per registry.
 
-Python has no parser for it, so the rules of `ini` are repeated here, and the tests compare them with npm itself.
+Python has no parser for it, so this module reimplements `ini`. The tests compare it with npm.
 """
 
 from __future__ import annotations

@@ -37,12 +37,12 @@ _NO_SEED_HINT: Final = "store the setup key shown next to the site's QR code"
 
 
 class OneTimeCodes(NamedTuple):
-    """The codes of one account.
+    """Generates the time-based one-time passwords of one account.
 
     Attributes:
         digits: the length of a code.
-        period: seconds for which a code is valid.
-        steam: whether they are Steam's, of letters and digits.
+        period: how long a code is valid, in seconds.
+        steam: whether to generate Steam's alphanumeric codes.
     """
 
     secret: bytes

@@ -1,4 +1,4 @@
-"""``pg_service.conf`` as libpq reads it: no quotes, no space before ``=``, and the first of two settings counts."""
+"""``pg_service.conf``, parsed like libpq: no quoting, no space before ``=``, and the first duplicate wins."""
 
 from __future__ import annotations
 

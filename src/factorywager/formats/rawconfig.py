@@ -1,6 +1,6 @@
-"""INI files as `configparser.RawConfigParser` reads them, which the AWS tools, pip and twine all use.
+"""INI files of the AWS tools, pip and twine, which all use `configparser.RawConfigParser`.
 
-`ini` is the same for files whose tool is not known.
+`ini` handles INI files of unknown tools.
 """
 
 from __future__ import annotations

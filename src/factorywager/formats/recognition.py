@@ -1,8 +1,8 @@
-"""Recognize the format of a file, by its path and its content; never by default.
+"""Detect a file's format from its path and content. There is no default format.
 
-The path shows the tool, and the content decides where several tools use one extension (a kubeconfig called
-``prod.yaml``).  A file whose path shows nothing must prove its format: the look of its content suggests one.  It is
-refused, with ``--format`` in the hint, if it looks like two formats that read it differently, or like none.
+The path identifies the tool. The content decides if several tools share an extension (a kubeconfig named
+``prod.yaml``), or if the path gives no clue. A file that matches no format, or two formats that read it differently, is
+rejected with a hint to use ``--format``.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 class ToolFile:
-    """A tool's own file in a general format: its path names the tool, and the general format's module reads it.
+    """A tool's config file in a generic format. It is recognized by its path, and parsed by that format's module.
 
     Args:
         name: the format's name.
@@ -80,7 +80,7 @@ class ToolFile:
 
 
 class KeyRedactingFormat:
-    """Wraps a format to redact secret-looking parts of its keys (`names`), and to pin the values of sops files."""
+    """Wraps a format to redact secret-like parts of its keys (`names`), and to mark sops files' values as unmovable."""
 
     def __init__(self, file_format: Format) -> None:
         self._form = file_format
@@ -118,7 +118,7 @@ class KeyRedactingFormat:
 
 
 class SelectedFieldsFormat:
-    """A format whose secrets the user has named, by the names of columns or fields.
+    """Wraps a format so that the columns or fields that the user listed are the secrets.
 
     Args:
         file_format: the format; one of the list in this module.
@@ -159,7 +159,7 @@ class SelectedFieldsFormat:
 
 
 class SelectedColumnsFormat:
-    """A table whose columns with passwords the user has named; its name is ``csv:`` and these, as a line of CSV."""
+    """CSV with user-specified password columns. Its name is ``csv:`` followed by the columns as a CSV line."""
 
     def __init__(self, names: Sequence[str]) -> None:
         self._names = tuple(map(str.casefold, names))

@@ -1,7 +1,8 @@
-"""Shell scripts (``.envrc``, ``~/.zshrc``, ``*.sh``): the variables that they set, as bash and zsh read the values.
+"""Shell scripts (``.envrc``, ``~/.zshrc``, ``*.sh``): the variables that they set, parsed like bash and zsh.
 
-Nothing is run.  The text is divided into commands (POSIX.1-2017, XCU 2.3), so that an assignment is told from the same
-words in a quote, in a here-document, or after a command.  Values that the shell would make (``$(…)``, ``$NAME``) stay.
+Nothing is executed. The text is split into commands (POSIX.1-2017, XCU 2.3) to distinguish assignments from the same
+text in quotes, here-documents or command arguments. Values that the shell would expand (``$(…)``, ``$NAME``) are left
+in the file.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Detect a CSV file's delimiter, padding and quoting, and read its cells with their positions.
 
-The rows are those of `csv`, which reports no places; `Layout.rows` finds them.
+The `csv` module parses the rows but reports no offsets, so `Layout.rows` computes them.
 
 .. versionadded:: 1.4
 """
@@ -39,12 +39,12 @@ class Cell(NamedTuple):
 
 
 class Layout(NamedTuple):
-    """The notation of a table.
+    """The CSV dialect of a table.
 
     Attributes:
-        begin: the position of its first row, after Excel's ``sep=;``.
-        is_spaced: whether spaces around a field are no part of it, as in lists that people type.
-        is_escaped: whether a backslash precedes each quote and backslash within quotes, as in KeePass and 1Password 7.
+        begin: the offset of the first row, after Excel's ``sep=;`` line.
+        is_spaced: whether spaces around a field are ignored, as in handwritten lists.
+        is_escaped: whether quotes and backslashes inside quotes are backslash-escaped, as in KeePass and 1Password 7.
     """
 
     delimiter: str
@@ -150,7 +150,7 @@ def read_row(line: str) -> list[str]:
 
 
 class TablePreview(NamedTuple):
-    """The notation and the first rows of a table, as one of the separators would divide it."""
+    """The dialect and first rows of a table, for one candidate delimiter."""
 
     layout: Layout
     rows: Sequence[Sequence[str]]

@@ -1,6 +1,6 @@
-"""TOML files, read by `tomllib`: every text and number, by its path.
+"""TOML files: every string and number, keyed by its path.
 
-`tomllib` reports no places; `toml_text` finds them.
+`tomllib` parses the file but reports no offsets, so `toml_text` computes them.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Locate the keys and values of a TOML document: `tomllib` reads it, but reports no places."""
+"""Locate the keys and values of a TOML document, because `tomllib` reports no offsets."""
 
 from __future__ import annotations
 

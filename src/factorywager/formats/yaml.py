@@ -1,7 +1,7 @@
-"""YAML files: every text and number, by its path, read by PyYAML.
+"""YAML files: every string and number, keyed by its path.
 
-Only PyYAML's events are used, because they have marks; the tree is never built and aliases are not followed, so a file
-cannot expand.
+Only PyYAML's event stream is used, because events have positions. No tree is built and aliases are not expanded, so a
+small file cannot grow exponentially.
 """
 
 from __future__ import annotations
@@ -197,7 +197,7 @@ class _Collection:
 
 
 class _LeafCollector:
-    """Takes one event after the other, and keeps the scalars that are not keys."""
+    """Consumes parser events, and collects the scalars that are not mapping keys."""
 
     def __init__(self, document: Document) -> None:
         self._document = document

@@ -1,6 +1,6 @@
-"""The byte strings the engine searches for.  Compile time grows with their number, so forms share them.
+"""Build the patterns that the search engine looks for. Compile time grows with their number, so forms share them.
 
-Hexadecimal digits of either case share one, as do UTF-16 of either byte order, and escapes that leave a part of the
+One pattern covers hexadecimal in either case, UTF-16 in either byte order, or all escapings that leave a part of the
 value unchanged.
 """
 
@@ -52,8 +52,8 @@ class Anchor(NamedTuple):
     """A search pattern, and where it ends within its form.
 
     Attributes:
-        until: the number of bytes of the form up to the end of the piece.
-        overhang: the number of further bytes that the piece has.
+        until: the offset in the form at which the pattern's part of it ends.
+        overhang: the number of bytes that the pattern matches after that offset.
     """
 
     pattern: SearchPattern

@@ -1,11 +1,10 @@
-"""Compare a form of a value with the data around a place where a piece of it was found.
+"""Verify a candidate match: compare a whole encoded form with the data around the place where an anchor matched.
 
-Encoders do not agree on what they escape: each URL library, JSON library and shell has its own set, so the forms of a
-value cannot be listed.  Instead `TextMatcher` compares each character of the value with everything that can stand for
-it. A value that holds several quotes or backslashes has several readings; all are followed at once, so that time is
-linear.
+Every URL library, JSON library and shell escapes a different set of characters, so the forms of a value cannot be
+enumerated. Instead, `TextMatcher` compares each character with all of its possible encodings. Quotes and backslashes
+make the decoding ambiguous; all alternatives are tracked at once, so the time stays linear.
 
-`DigitMatcher` compares the numbers of the value's bytes: ``a1:b2``, ``0xa1, 0xb2``, ``161, 178``.
+`DigitMatcher` handles bytes written as numbers: ``a1:b2``, ``0xa1, 0xb2``, ``161, 178``.
 """
 
 from __future__ import annotations

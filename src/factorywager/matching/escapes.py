@@ -1,6 +1,7 @@
-"""The ways in which encoders escape a character: the inverse of `notations`, for one character at a time.
+"""List the ways in which encoders escape one character: the inverse of `notations`.
 
-The search needs something to find: of a value with few letters and digits, a part with each way to write the others.
+A value with few letters and digits has no literal to search for, so the engine searches for a part of it with every
+possible escaping of the other characters.
 """
 
 from __future__ import annotations

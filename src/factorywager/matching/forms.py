@@ -1,7 +1,7 @@
-"""The forms in which other programs write a value: unchanged, escaped in part, or encoded as a whole.
+"""List the encoded forms of a value: unchanged, partly escaped, or encoded as a whole.
 
-Forms escaped in part are not listed here, because each encoder escapes different characters: `notations` reads them.
-White space at the ends of a value belongs to no form: tools add and remove it.
+Partly escaped forms are not enumerated, because each encoder escapes different characters; `notations` decodes them
+instead. Leading and trailing whitespace is ignored, because tools add and remove it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The rules of a ``.gitignore`` file (gitignore(5)), as git's own matcher reads them (dir.c, wildmatch.c).
+"""Match paths against ``.gitignore`` rules (gitignore(5)), as git does (dir.c, wildmatch.c).
 
-Rules come from untrusted folders.  So a rule that git cannot match matches nothing, in place of an error,
-and matching takes time proportional to the lengths of rule and path, whatever wildcards there are.
+Rules come from untrusted folders. So a malformed rule matches nothing instead of raising an error, and matching time is
+proportional to the lengths of the rule and the path, whatever the wildcards.
 
 .. versionadded:: 1.4
 """
@@ -39,14 +39,14 @@ class _MalformedError(ValueError):
 
 
 class IgnoreRule(NamedTuple):
-    """One line.
+    """One rule of an ignore file.
 
     Attributes:
-        text: the line.
-        negated: whether it brings back paths that an earlier rule leaves out.
-        directories_only: whether it is about directories only.
-        name: the expression for the last part of a path, at any depth; ``None`` if the rule is about the whole path.
-        parts: else the expressions for the parts of the path; ``None`` stands for any number of parts (``**``).
+        text: the original line.
+        negated: whether it re-includes paths that an earlier rule excludes.
+        directories_only: whether it matches only directories.
+        name: the pattern for the last path component, at any depth; ``None`` if the rule matches the whole path.
+        parts: otherwise, a pattern for each path component; ``None`` matches any number of components (``**``).
     """
 
     text: bytes
@@ -63,7 +63,7 @@ class IgnoreRule(NamedTuple):
 
 
 class IgnoreRules:
-    """The rules of one file, which are about what lies below its directory."""
+    """The rules of one ignore file, which apply to the paths below its directory."""
 
     def __init__(self, text: bytes) -> None:
         self.rules = list(_parse_rules(text))

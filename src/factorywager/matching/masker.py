@@ -1,19 +1,18 @@
 """`Masker`: replace secrets in a byte stream with a mask, regardless of how the stream is split into chunks.
 
-The result depends on the bytes only, never on how they are cut or on time:
+The result depends only on the bytes, never on chunk boundaries or timing:
 
-1. Every occurrence of a hidden form is covered.  Occurrences that overlap are covered by one mask, which has the name
-   of the one that begins first, the longest of those.
-2. Bytes that may still become an occurrence are held back, from the first position where the rest of the data is the
-   beginning of a form.  An occurrence after that position waits too, because a longer one may contain it.
-3. When the writer pauses, held bytes that reveal nothing are written: a beginning with fewer than `MIN_MASKED_LENGTH`
-  bytes of
-   the secret, beyond its public part.  It is still remembered: if the rest of the value comes, the rest is hidden.  A
-   longer beginning waits for the next byte: 32 bits of a secret do not occur by chance.
-4. At the end of the stream a beginning of at least `MIN_MASKED_LENGTH` secret bytes is hidden.
-5. A value is also found where color codes interrupt it.  The codes follow the mask, so the colors after it stay.
+1. Every occurrence of a form is masked. Overlapping occurrences get one mask, named after the one that starts first
+   (the longest, in a tie).
+2. Output is buffered from the first position where the remaining data is a prefix of a form. Complete occurrences after
+   that position are buffered too, because a longer one may contain them.
+3. When the writer pauses, a buffered prefix is flushed if it has fewer than `MIN_MASKED_LENGTH` secret bytes, not
+   counting the value's public part. If the rest of the value follows, that is still masked. A longer prefix waits for
+   the next byte, because 32 bits of a secret do not occur by chance.
+4. At the end of the stream, a prefix with at least `MIN_MASKED_LENGTH` secret bytes is masked.
+5. A value is also found if color codes interrupt it. The codes are written after the mask, to preserve later colors.
 
-A `PatternFinder` finds pieces of the forms: the engine of `scan`, which finds thousands in one pass, or else
+A `PatternFinder` locates the anchors: either the engine of `scan`, which finds thousands in one pass, or
 `PurePythonFinder`.
 """
 
@@ -35,7 +34,7 @@ _STEP: Final = 8  # bytes between two places that are looked at
 
 
 class PatternFinder(Protocol):
-    """Finds the pieces it was made for.
+    """Finds all occurrences of a fixed set of search patterns.
 
     .. versionadded:: 1.4
     """
@@ -150,7 +149,7 @@ class _VisibleText:
 
 
 class _Span(NamedTuple):
-    """An occurrence.  Sorted as tuples are: the first, and of those the longest."""
+    """An occurrence to mask. The end is negated so that spans sort by position, and then longest first."""
 
     begin: int
     negated_end: int

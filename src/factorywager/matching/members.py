@@ -1,6 +1,6 @@
 """Split a structured value into its members, secret or not, each with its position.
 
-Documents are read as `formats` reads files: that proves each place.  `connections` reads texts of one line.
+Documents are parsed by `formats`, which verifies each position. `connections` parses single-line values.
 """
 
 from __future__ import annotations

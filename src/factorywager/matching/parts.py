@@ -1,8 +1,8 @@
-"""The secrets within a value: members of a document, the password in a URL or a connection string, the body of a key.
+"""Find the secrets inside a value: document members, the password in a URL or connection string, the body of a key.
 
-A database's credentials are often stored as one document, and its copies elsewhere have the password alone.  So a
-search, a mask and a rotation use the parts of a value, too.  Parts within a member are also found: a URL in JSON, a key
-in base64 in YAML.
+Database credentials are often stored as one document, while copies elsewhere contain only the password. So scanning,
+masking and rotation also use the parts of a value. Nested parts are found too, such as a URL in JSON or a base64 key in
+YAML.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Compile patterns with Vectorscan, and self-test the engine before trusting it.
 
-An engine that finds nothing looks like a machine without copies: hyperscan below 0.9.1 finds nothing with several
-expressions on some processors.  So each process compares it with known positions once, and each set of expressions
-has to find examples of itself.  An engine that fails is an error, and nothing is searched with it.
+A broken engine would look like a clean scan: on some processors, hyperscan before 0.9.1 finds nothing when it has
+several expressions. So each process tests the engine once against known matches, and each compiled set must match its
+own examples. If a test fails, an error is raised and nothing is searched.
 """
 
 from __future__ import annotations

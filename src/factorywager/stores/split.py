@@ -51,7 +51,8 @@ def can_move(service: str) -> bool:
 
 
 class SplitKeyring:
-    """
+    """Routes each service to the system keyring or, if it was moved, to the vault.
+
     Args:
         open_vault: called when a moved service is first used.
         directory: lists the moved services.

@@ -1,4 +1,4 @@
-"""A file of age: its header, which holds the file's key for each recipient, and its contents in chunks of 64 KiB."""
+"""The age file format: a header with the file key encrypted to each recipient, then the payload in 64 KiB chunks."""
 
 from __future__ import annotations
 
@@ -160,7 +160,7 @@ def decrypt_chunks(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
 
 
 class _ChunkCipher:
-    """Seals the chunks of one file, or opens them, one after the other."""
+    """Encrypts or decrypts the chunks of one file, in order."""
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
         from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305

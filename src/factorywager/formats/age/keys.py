@@ -43,7 +43,7 @@ class Recipient(Protocol):
 
 
 class Identity(Protocol):
-    """A key or passphrase that opens files."""
+    """A key or passphrase that decrypts files."""
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
         """The file's key; ``None`` if the stanza is for a different recipient.
@@ -62,7 +62,7 @@ class DeviceIdentity(Protocol):
 
 
 class Passphrase:
-    """A passphrase, which encrypts and opens.  A file that one opens has no other recipient."""
+    """A passphrase, which is both recipient and identity. It must be a file's only recipient."""
 
     def __init__(self, phrase: bytes, work_factor: int = _WORK_FACTOR) -> None:
         self._phrase = phrase

@@ -1,7 +1,7 @@
-"""Endpoints of AWS's services: the one that the user has configured, else the region's own.
+"""Resolve the endpoint of an AWS service: the configured one, or else the region's default.
 
-The order is that of the SDKs' reference guide ("Service-specific endpoints"): a variable for the service, one for all
-services, the profile's section for the service, the profile itself.
+The precedence follows the SDK reference guide ("Service-specific endpoints"): the service's variable, the global
+variable, the profile's section for the service, then the profile itself.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""`AwsIdentity`: credentials, region and endpoint, as AWS's own tools find them.
+"""`AwsIdentity`: finds the credentials, region and endpoint as AWS's own tools do.
 
-An access key in the environment needs nothing but itself.  Everything else (profiles, roles, single sign-on, the
-machine's own role) is botocore's to find: the extra `aws`.
+An access key in the environment needs no dependencies. Profiles, roles, single sign-on and instance roles need
+botocore, from the `aws` extra.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Names of entries in AWS Secrets Manager: ``SERVICE/NAME``.
+"""Map entries to secret names in AWS Secrets Manager: ``SERVICE/NAME``.
 
-A secret's name has letters and digits of ASCII and ``/_+=.@-`` (API reference, CreateSecret).  Everything else, and a
-slash in an entry's name, is written as ``=XX``, byte by byte in UTF-8.  A ``=`` stays as it is unless two such digits
-follow it, so that others' secrets can be named as they are.  Services of AWS also use ``!``: ``rds!db-…``.
+Names may contain ASCII letters, digits and ``/_+=.@-`` (API reference, CreateSecret). Every other UTF-8 byte, and a
+slash in an entry's name, is escaped as ``=XX``. A ``=`` is escaped only before two such digits, so secrets created by
+other tools keep their names. AWS's own services also use ``!``, as in ``rds!db-…``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Names of entries in AWS's Parameter Store: ``/SERVICE/NAME``.
+"""Map entries to parameter names in AWS Parameter Store: ``/SERVICE/NAME``.
 
-A parameter's name has letters and digits of ASCII, ``_.-``, and slashes between its levels, and does not begin with
-``aws`` or ``ssm`` (API reference, PutParameter).  Everything else is written as ``-_XX…_``, byte by byte in UTF-8.
+Names may contain ASCII letters, digits, ``_.-`` and slashes between levels, and must not start with ``aws`` or ``ssm``
+(API reference, PutParameter). Other UTF-8 bytes are escaped as ``-_XX…_``.
 """
 
 from __future__ import annotations

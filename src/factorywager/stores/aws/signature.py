@@ -1,6 +1,6 @@
-"""Signature Version 4 of a request (AWS General Reference, "Signing AWS API requests").
+"""Sign requests with Signature Version 4 (AWS General Reference, "Signing AWS API requests").
 
-Botocore makes the same signature, and importing what it needs for that takes longer than a whole read.
+botocore can do this too, but importing it takes longer than reading a secret.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 """`AwsStore`: entries in AWS Secrets Manager.
 
-An entry ``SERVICE/NAME`` is the secret of that name, with its value as AWS's own tools show it.  A deleted secret can
-be restored for thirty days, which `create` and `set` do themselves, because its name is taken meanwhile.
+An entry ``SERVICE/NAME`` is the secret of that name, with the value that AWS's own tools show. A deleted secret keeps
+its name reserved for thirty days, so `create` and `set` restore it first.
 
-AWS answers late: a list may lack the last five minutes, and everything else is "eventually consistent" (botocore's
-model).  So the versions that this process has written are asked for by their own identifiers.
+The service is eventually consistent (botocore's service model), and listings may lag by five minutes. So versions that
+this process has written are read back by their IDs.
 """
 
 from __future__ import annotations

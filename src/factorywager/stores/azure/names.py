@@ -1,8 +1,8 @@
-"""Names of entries in an Azure Key Vault, whose secrets have no folders, and whose names ignore capitals.
+"""Map entries to secret names in Azure Key Vault, which has no folders.
 
-A secret's name has letters, digits and ``-``, and capitals make no difference (Key Vault's "Objects, identifiers").  So
-an entry's is made of what can be read of it, and of a hash of the whole; two tags contain service and name as they are.
-A secret without those tags is in the service ``/``, by its own name.
+Names may contain letters, digits and ``-``, and are case-insensitive (Key Vault's "Objects, identifiers"). So a name
+consists of a readable part and a hash, and two tags hold the exact service and name. Secrets without those tags appear
+in the service ``/`` under their own names.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The stores that the user's own ``stores.toml`` names, in the directory of this program's configuration."""
+"""Providers for the stores that the user defines in ``stores.toml``, in FactoryWager's configuration directory."""
 
 from __future__ import annotations
 

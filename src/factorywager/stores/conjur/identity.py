@@ -22,7 +22,7 @@ _LOGIN_TTL: Final = 300.0  # seconds; a token lasts eight minutes
 
 
 class ConjurToken(NamedTuple):
-    """An `RestAccess` by one of Conjur's own tokens."""
+    """A `RestAccess` that uses a Conjur access token."""
 
     token: str
     url: str

@@ -1,6 +1,7 @@
-"""Names of entries in Conjur, whose variables have paths: ``SERVICE/NAME``.
+"""Map entries to Conjur variable IDs: ``SERVICE/NAME``.
 
-A name has no slash there, so that each variable is one entry.  Variables without a slash are in the service ``/``.
+The name part never contains a slash, so each variable maps to one entry. Variables without a slash appear in the
+service ``/``.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Names of entries in a config of Doppler, which have capitals, digits and ``_`` only.
+"""Map entries to Doppler secret names, which allow only uppercase letters, digits and ``_``.
 
-Users of Doppler name secrets as variables of the environment: those are in the service ``/``, by their own names.  An
-entry of another service is ``SERVICE___NAME``, with the service's small letters as capitals.  Everything else is
-written as the hexadecimal digits of its bytes, between ``__`` and ``X``.
+Doppler users name secrets like environment variables; these appear in the service ``/`` under their own names. Entries
+of other services are stored as ``SERVICE___NAME``, with the service in uppercase. Other bytes are escaped in
+hexadecimal, between ``__`` and ``X``.
 """
 
 from __future__ import annotations

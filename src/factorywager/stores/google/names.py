@@ -1,8 +1,8 @@
-"""Names of entries in Google Cloud's Secret Manager, whose secrets have no folders.
+"""Map entries to secret IDs in Google Cloud Secret Manager, which has no folders.
 
-A secret's identifier has letters, digits, ``-`` and ``_`` (API reference, ``projects.secrets.create``).  Everything
-else is written as ``-_XX…_``, byte by byte in UTF-8, and the slash between service and name as ``--``.  Secrets that
-others have named are in the service ``/``, by their own names.
+IDs may contain letters, digits, ``-`` and ``_`` (API reference, ``projects.secrets.create``). Other UTF-8 bytes are
+escaped as ``-_XX…_``, and ``--`` separates the service from the name. Secrets created by other tools appear in the
+service ``/`` under their own names.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""`GoogleStore`: entries in Google Cloud's Secret Manager.
+"""`GoogleStore`: entries in Google Cloud Secret Manager.
 
-Only a version that is read by its number is there at once; lists and ``latest`` follow within minutes, at worst hours
-(Google's page "Data consistency in Secret Manager").  So this process asks for what it has written by its number.
+Only reads by version number are strongly consistent. Listings and ``latest`` can lag by minutes, or at worst hours
+("Data consistency in Secret Manager"). So this process reads its own writes by version number.
 """
 
 from __future__ import annotations

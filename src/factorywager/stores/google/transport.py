@@ -1,6 +1,6 @@
-"""`GoogleAuthTransport`: google-auth's requests, over the connections of the store and the proxy of the environment.
+"""`GoogleAuthTransport`: sends google-auth's requests over the store's connections and the configured proxy.
 
-Its own transports need `requests`, or urllib3 and `packaging`.
+google-auth's own transports would need `requests`, or urllib3 and `packaging`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Names of entries in a cluster: a service is a Secret object, and its names are the object's keys.
+"""Map entries to Kubernetes names: a service is a Secret object, and an entry's name is one of its keys.
 
-Objects have names as hosts have (RFC 1123), and keys are letters, digits and ``-._``.  What cannot be such a name is
-written in base 32 behind ``fw-``.
+Object names follow the rules for host names (RFC 1123), and keys may contain letters, digits and ``-._``. Any other
+name is encoded in base32 with the prefix ``fw-``.
 """
 
 from __future__ import annotations

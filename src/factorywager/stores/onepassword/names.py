@@ -1,7 +1,7 @@
-"""Names of entries in 1Password, whose items have a title and no folder.
+"""Map entries to the titles of 1Password items, which have no folders.
 
-The title is ``SERVICE/NAME``, both percent-encoded, so that a slash in one of them is not the one between them.  An
-item with any other title is in the service ``/``, by its title.
+The title is ``SERVICE/NAME``, with both parts percent-encoded so that the separating slash is unambiguous. Items with
+other titles appear in the service ``/`` under their titles.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Paths of entries in a KV engine, as ``bao kv get`` names them: ``SERVICE/NAME``.
+"""Map entries to KV engine paths, as ``bao kv get`` takes them: ``SERVICE/NAME``.
 
-The slashes of a service lead through folders.  What a path cannot hold, or what would be read as something else, is
-percent-encoded: a slash in a name, ``%``, and characters that cannot be printed, which OpenBao refuses.
+Slashes in a service separate folders. A slash in a name, ``%``, and unprintable characters (which OpenBao rejects) are
+percent-encoded.
 """
 
 from __future__ import annotations

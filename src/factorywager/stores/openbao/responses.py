@@ -1,8 +1,8 @@
 """Parse a server's responses: its availability, the fields of an entry, and the entry's versions.
 
-Seen on OpenBao 2.7 in a cluster of three: a server that does not lead answers reads itself, refuses a compare-and-set
-because of versions that it has not heard of, and during an election answers 307 or 500.  A write that was answered with
-5xx may have happened.
+In a three-node cluster of OpenBao 2.7, a standby serves reads itself, rejects a compare-and-set if it has not
+replicated the latest version, and returns 307 or 500 during an election. A write that returned 5xx may have been
+applied.
 """
 
 from __future__ import annotations

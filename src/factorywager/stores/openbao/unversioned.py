@@ -1,4 +1,4 @@
-"""`UnversionedStore`: entries in a KV engine of version 1, which has one value of each and no condition for writing."""
+"""`UnversionedStore`: entries in a version 1 KV engine, which has neither history nor conditional writes."""
 
 from __future__ import annotations
 

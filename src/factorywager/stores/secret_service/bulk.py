@@ -1,4 +1,4 @@
-"""Many entries of a service at once: a read takes one round trip if the items are known, and a deletion two."""
+"""Bulk operations on a service's entries. A read takes one round trip if the item paths are known, and a delete two."""
 
 from __future__ import annotations
 

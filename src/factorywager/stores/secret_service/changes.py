@@ -24,7 +24,7 @@ _stamps = count(1)  # shared by all: a later connection must not repeat an earli
 
 
 class SignalStamps:
-    """A new stamp with every signal of a change; none any more once the connection has ended.
+    """Changes its stamp on every change signal. The stamp is ``None`` once the connection has closed.
 
     Signals from any sender count: a forged one costs a read and nothing else.
 

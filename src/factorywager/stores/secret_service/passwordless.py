@@ -1,7 +1,8 @@
-"""GNOME Keyring's collections without a password.  It keeps them as lines of text, which cannot hold every value.
+"""Detect values that would corrupt a GNOME Keyring collection without a password, which is stored as a text file.
 
-It writes a value as it is, and reads it with escapes (``gkm-secret-textual.c``, version 50).  After a line break it
-cannot read the file: when it starts the next time, the collection is gone, with the entries of all programs.
+The daemon writes values unescaped, but unescapes them when it reads (``gkm-secret-textual.c``, version 50). A newline
+in a value makes the file unreadable, so at the next start the whole collection is lost, including other programs'
+entries.
 """
 
 from __future__ import annotations

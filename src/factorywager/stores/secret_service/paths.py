@@ -1,9 +1,8 @@
-"""`KnownPaths`: the items of entries, remembered from one read to the next until the daemon signals a change.
+"""`KnownPaths`: caches the D-Bus path of each entry's item until the daemon signals a change.
 
-Some daemons send the signals of a change before the reply to any later call (`KeyringDaemon.orders_signals`), and the
-bus keeps the order of one sender's messages.  So every message has a position, a reply proves that every change before
-that has been heard, and a path that is still known then is still that entry.  `states.ITEM_TRANSITIONS` has an item's
-states.
+Some daemons send a change's signals before replying to any later call (`KeyringDaemon.orders_signals`), and the bus
+preserves the order of one sender's messages. So a reply proves that all earlier changes have been received, and a path
+that is still cached at that point still belongs to the same entry. `states.ITEM_TRANSITIONS` lists an item's states.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ class StaleSessionError(Exception):
 
 
 class VanishedError(Exception):
-    """The object that was called is gone."""
+    """The D-Bus object that was called no longer exists."""
 
 
 _STALE = frozenset(

@@ -63,17 +63,17 @@ LineNames: TypeAlias = tuple[str, ...]  # a member's name alone, or service and 
 
 
 class TeamLine(NamedTuple):
-    """One line of the team file, about a member or an entry.
+    """One line of the team file, about a member or an entry. Field names match the file's JSON keys.
 
     Attributes:
         names: a member's name, or an entry's service and name.
-        by: the member who wrote it, as claimed by that member.
-        at: when it was written, in UTC and ISO 8601.
-        made: when the member or entry was first written.
+        by: the author, as claimed by that member.
+        at: when this line was written, in UTC and ISO 8601.
+        made: when the member or entry was created.
         expires: the time after which reading the value warns; ``None`` if never.
         public: a member's public keys; see `join_keys`.
-        gone: whether it records the removal of the member or entry.
-        identity: a random ID, which is kept when the line is re-encrypted.
+        gone: whether this is a tombstone for a removed member or entry.
+        identity: a random line ID, which is kept when the line is re-encrypted.
         replaces: the IDs of its predecessors, the latest first.
         key: the ID of the team key that encrypts it.
         sealed: the nonce and the AES-256-GCM ciphertext of the padded value; AAD: all fields above.

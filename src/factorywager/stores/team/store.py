@@ -1,6 +1,6 @@
-"""`TeamStore`: the secrets of a team, in one file that git keeps, encrypted to its members.
+"""`TeamStore`: a team's secrets in one file that is committed to git and encrypted to the team's members.
 
-`TeamStore.admin` has what is done with the team itself (``admin.py``).
+`TeamStore.admin` manages the team itself (``admin.py``).
 """
 
 from __future__ import annotations

@@ -1,13 +1,12 @@
-"""Keep an opened master key in the Linux kernel's keyring, for a time that the user sets (keyrings(7)).
+"""Cache the unlocked master key in the Linux kernel keyring (keyrings(7)), with a timeout that the user sets.
 
-There is one ``user`` key per vault generation, in the session keyring.  It ends with the login session (or with the
-user's last process, if logins have no keyring of their own), other sessions cannot read it, it is never swapped, and
-`forget` revokes it.  The payload is the key, the Unix time of its expiry (because the kernel reports a key's remaining
-time only as text, in /proc/keys), and the SHA-256 of the header: with the key at hand, a change to that would go
-unnoticed otherwise.
+Each vault generation has one ``user`` key in the session keyring. It ends with the login session (or with the user's
+last process, if logins have no keyring of their own), other sessions cannot read it, it is never swapped, and `forget`
+revokes it. The payload is the key, its expiry as Unix time (the kernel reports that only as text, in /proc/keys), and
+the SHA-256 of the header, because a cached key would otherwise bypass the header's authentication.
 
-A key is made in the thread's own keyring, which ends with the thread, and linked from there to the session's only when
-it has its timeout.  So a process that is killed between two of these calls leaves no key that stays.
+The key is created in the thread's keyring, which ends with the thread, and is linked to the session's only after its
+timeout is set. So a killed process cannot leave a key that never expires.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """Read rows from a damaged SQLite database, which SQLite abandons at the first page that fails authentication. No I/O.
 
-Each page has a Poly1305 tag, and with its key it can also be solved for the change that makes a page fit its tag again.
-So a few wrong bytes in a row are repaired, wherever they are in the page.  A page with more damage is read as it is:
-ChaCha20 leaves the bytes beside a wrong one right, and the vault's values are authenticated one by one.
+Each page has a Poly1305 tag. With the key, the tag's equation can be solved for the correction, so a short run of
+corrupt bytes anywhere in a page is repaired. A page with more damage is read as it is: with ChaCha20 a corrupt byte
+does not affect its neighbors, and each value is authenticated separately.
 
-Sources: the file format of SQLite (https://sqlite.org/fileformat2.html), RFC 8439, and ``src/cipher_chacha20.c`` of
-SQLite3 Multiple Ciphers: a page ends with 16 bytes of nonce and 16 of tag.
+Sources: SQLite's file format (https://sqlite.org/fileformat2.html), RFC 8439, and ``src/cipher_chacha20.c`` of SQLite3
+Multiple Ciphers: a page ends with a 16-byte nonce and a 16-byte tag.
 """
 
 from __future__ import annotations

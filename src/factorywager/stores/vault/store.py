@@ -1,16 +1,8 @@
 """`VaultStore`: the embedded vault as a store.
 
-`VaultStore.admin` has the user's actions on the vault as a whole (``admin.py``)::
-
-    init(mode, terms, ask=None) -> VaultState     make it: Mode.KEY_FILE, Mode.PASSPHRASE or Mode.SEALED
-    ensure(mode, terms)                       make it unless there is one
-    status(terms) -> VaultState                   asks for nothing
-    unlock(seconds, terms) -> VaultState          passphrase mode: the kernel keeps the key for so long
-    lock(terms) -> bool                       whether the kernel had a key
-    rekey(mode, terms, ask=None, key_file=None) -> VaultState    a new master key; None keeps the mode
-
-``ask`` is a function without arguments that returns the *new* passphrase as a `Secret`.  The current one comes from
-`VaultStore`'s ``passphrase``, or from ``FACTORYWAGER_VAULT_PASSPHRASE_FILE``.
+`VaultStore.admin` manages the vault as a whole (``admin.py``). Where its methods take ``ask``, that is a function
+without arguments that returns the *new* passphrase as a `Secret`. The current one comes from `VaultStore`'s
+``passphrase``, or from ``FACTORYWAGER_VAULT_PASSPHRASE_FILE``.
 """
 
 from __future__ import annotations
