@@ -27,7 +27,7 @@ def create_key(store: Store, pinentry: str | None = None) -> KeyRecord:
     if active := run(read_records(store, operations.terms())).active:
         return active[-1]
     key = PrivateKey(os.urandom(32))
-    way = UnlockOption.create(PASSPHRASE_WAY, key, Passphrase(PASSPHRASE.encode(), work=2))
+    way = UnlockOption.create(PASSPHRASE_WAY, key, Passphrase(PASSPHRASE.encode(), work_factor=2))
     record = KeyRecord.create(key, [way], pinentry=pinentry)
     run(operations.set(record.ref, record.encode()))
     return record

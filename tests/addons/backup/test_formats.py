@@ -68,7 +68,7 @@ def test_age_opens_what_is_encrypted_to_a_key_and_back(pair: tuple[Path, str], t
 
 
 def test_age_opens_what_a_passphrase_encrypts_and_back() -> None:
-    phrase = keys.Passphrase(b"made up", work=10)
+    phrase = keys.Passphrase(b"made up", work_factor=10)
     assert pyrage.passphrase.decrypt(sealed(b"text", phrase), "made up") == b"text"
     with pytest.raises(AuthenticationError):
         unsealed(sealed(b"text", phrase), keys.Passphrase(b"another"))
@@ -104,7 +104,7 @@ def test_a_header_is_accepted_if_rage_accepts_it(case: str) -> None:
     key = keys.PrivateKey(os.urandom(32))
     recipients = {
         "unknown type": [Edited(Unknown(), "!~"), key.public],
-        "scrypt beside a key": [key.public, keys.Passphrase(b"made up", work=2)],
+        "scrypt beside a key": [key.public, keys.Passphrase(b"made up", work_factor=2)],
         "not ASCII": [Edited(Unknown(), "é"), key.public],
         "a tab": [Edited(Unknown(), "a\tb"), key.public],
         "an extra argument": [Edited(key.public, "more"), key.public],
