@@ -52,7 +52,7 @@ def _each_offers(lines: Sequence[str], command: CommandLine, **variables: str) -
 @pytest.mark.long
 def test_commands_are_offered(command: CommandLine) -> None:
     commands, below = _each_offers(["factorywager st", "factorywager vault re"], command)
-    assert commands == {"store-token", "store-db", "status"}
+    assert commands == {"store", "status"}
     assert below == {"rekey", "repair", "restore"}
 
 
@@ -122,7 +122,7 @@ def test_values_are_offered(command: CommandLine) -> None:
         "factorywager list mine": {"mine-one"},
         "factorywager migrate --only m": set(),
         "factorywager get --color a": {"auto", "always"},
-        "factorywager help vault re": {"rekey", "repair", "restore"},
+        "factorywager help store re": {"rekey", "repair", "restore"},
     }
     assert _each_offers([*exactly], command) == [*exactly.values()]
     among = {
@@ -152,9 +152,9 @@ def test_zsh_shows_what_commands_do(name: str, command: CommandLine) -> None:
     terminal.expect("ready> ")
     terminal.type('autoload -Uz compinit && compinit -u; eval "$(factorywager completion zsh)"; echo set"up"\n')
     terminal.expect("setup\n")
-    terminal.type(f"{name} store-\t\t")
-    terminal.expect("-- store a token as the secret tier-api-token")
-    terminal.expect("-- store database credentials")
+    terminal.type(f"{name} secret re\t\t")
+    terminal.expect("-- restore a previous version of a secret")
+    terminal.expect("-- revoke a secret's previous values")
     terminal.type(f"\x15{name} get \t")
     terminal.expect("get mine-one ")  # the only offer, so it is typed
     terminal.type("\x15exit\n")
@@ -174,7 +174,7 @@ def test_fish_completes_both_names_and_shows_what_commands_do(name: str, command
         )
         return done.stdout.splitlines()
 
-    assert "store-token\tstore a token as the secret tier-api-token" in offers(f"{name} store-")
+    assert "status\tshow secrets that have expired, leaked or are due" in offers(f"{name} sta")
     assert [line.partition("\t")[0] for line in offers(f"{name} get ")] == ["mine-one"]
     assert "--no-newline\tdo not print a trailing newline" in offers(f"{name} get --no-n")
 

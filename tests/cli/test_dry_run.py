@@ -6,6 +6,7 @@ import gzip
 import json
 import os
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,14 +14,14 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.options import DryRunOptions
-from factorywager.cli.registry import GROUPS, NAMES, load
+from factorywager.cli.registry import NAMES, load
 from factorywager.errors import AccessDeniedError
 from factorywager.model.operation import Verb
 from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.operations.dry_run import _DRY_RUN_VERBS
 from harness import team
 from harness.backups import PUBLIC, back_up
-from harness.command_line import CommandLine, Done
+from harness.command_line import NEEDS_PROJECT, CommandLine, Done
 from harness.default_store import remember_vault
 from harness.sandbox import Sandbox
 from harness.servers import lender
@@ -53,6 +54,10 @@ LINES: dict[str, tuple[str, ...]] = {
     "purge": ("token",),
     "vault unlock": ("--for", "5m"),
     "run": ("--env-file", ".env", "true"),  # without anything to give it notes that it has said so
+    "agent run": ("--json", "agent"),
+    "store export": ("--format", "bitwarden"),
+    "agent install": ("claude",),
+    "agent uninstall": ("claude",),
     "helper": ("git", "capability"),
     "scan": (".", "--write-baseline", "accepted.json"),
     "status": ("--html", "page.html"),
@@ -156,9 +161,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("vault", "unlock", "--for", "5m").status == 0
     if name != "vault init":
         _fill(command)
-    if name in GROUPS["Audit log"]:
+    if name.startswith("audit "):
         assert command("audit", "on").status == 0
-    if name in GROUPS["Projects"] and name != "init":
+    if name in (*NEEDS_PROJECT, "import", "migrate", "agent uninstall"):
         (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
         assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
     if name == "run":
@@ -172,9 +177,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
     if name == "get-db":
         assert command("store-db", "host", "5432", "user", "-", "database", stdin=b"made-up").status == 0
-    if name in GROUPS["Teams"] and name not in ("team init", "team key"):
+    if name.startswith("team ") and name not in ("team init", "team key"):
         team.begin(command)
-    if name in GROUPS["Sync"]:
+    if "sync" in name:
         team.pair(command)
         assert command("allow").status == 0
         assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0
@@ -189,6 +194,10 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         (command.directory / "bin").mkdir()
         (command.directory / "bin" / "git-credential-factorywager").touch(0o755)
         command.env["PATH"] = f"{command.directory / 'bin'}:{command.env['PATH']}"
+    if name.endswith("install"):
+        command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), command.env["PATH"]])
+    if name == "agent uninstall":
+        assert _run(command, "agent install").status == 0
     before = _snapshot(command)
     rehearses = issubclass(load(name).Options, DryRunOptions)
     if rehearses:
@@ -197,9 +206,8 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
     real = _run(command, name)
     if name == "adopt":  # needs another program's entries: tests/stores/interop/test_writers.py
         return
-    assert real.status == {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8, "ssh": 2, "forward": 2}.get(
-        name, 0
-    ), real.err
+    statuses = {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8, "ssh": 2, "forward": 2, "agent run": 2}
+    assert real.status == statuses.get(name, 0), real.err
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
         assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err

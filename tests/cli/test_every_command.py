@@ -10,13 +10,12 @@ from typing import Any
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli import registry
 from factorywager.cli.registry import NAMES
 from factorywager.model import ref as reserved
 from factorywager.model import standard_names
 from harness import team
 from harness.backups import PUBLIC, back_up
-from harness.command_line import CommandLine
+from harness.command_line import NEEDS_PROJECT, CommandLine
 from harness.servers import lender
 
 Heard = list[tuple[str, str | None, tuple[str, ...]]]
@@ -177,6 +176,11 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "forward": (["--json", "sockets"], _exactly()),
     "run": (["no-such-command"], _exactly()),
     "integrate": (["--list"], _exactly()),
+    "agent run": (["--json", "agent"], _exactly()),  # which is rejected; see tests/addons/broker
+    "agent install": (["--service", "p", "claude"], _exactly()),  # rejected too; see tests/cli/test_command_tree.py
+    "agent uninstall": (["--service", "p", "claude"], _exactly()),
+    "store export": ([], _exactly()),  # without a format
+    "store sync": ([], _brought),
     "helper": (["git", "capability"], _exactly()),
     "lease list": ([], _opened),
     "lease revoke": (["s"], _opened),
@@ -242,13 +246,13 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
     if name != "vault init":
         _fill(command, passphrase=name in ("vault unlock", "vault lock"))
     (tmp_path / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    if name in registry.GROUPS["Projects"] and name not in ("import", "init", "migrate"):
+    if name in NEEDS_PROJECT:
         (tmp_path / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
     if name == "team init":
         team.have_key(command)
-    elif name in registry.GROUPS["Teams"]:
+    elif name.startswith("team "):
         team.begin(command)
-    if name in registry.GROUPS["Sync"]:
+    if "sync" in name:
         team.pair(command)
         assert command("allow").status == 0
         assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0
@@ -264,7 +268,7 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
     heard = [(each["verb"], each["service"], tuple(each["names"])) for each in report["operations"]]
     assert expected(heard), heard
     for each in report["operations"]:
-        assert (each["program"], each["command"]) == ("factorywager", name)
+        assert (each["program"], each["command"]) == ("factorywager", "sync apply" if name == "store sync" else name)
         writes_own = each["service"] is not None and reserved.is_reserved(each["service"]) and each["verb"] != "get"
         assert each["internal"] or not writes_own
 

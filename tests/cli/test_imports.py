@@ -369,6 +369,7 @@ def test_the_list_of_commands_imports_none_of_them(env: dict[str, str]) -> None:
     imported = _imported(_command("--help"), **env)
     location = {"project", "project.location"}  # whether this folder has a project
     assert _own(imported) <= READING | location | {
+        "cli.command_tree",
         "cli.help",
         "cli.mistyped",
         "model.suggestions",

@@ -8,9 +8,10 @@ import sys
 import pytest
 
 from factorywager.cli import mistyped
+from factorywager.cli.command_tree import VISIBLE
 from factorywager.cli.mistyped import make_unknown_command_error
 from factorywager.cli.output import describe_error
-from factorywager.cli.registry import NAMES
+from factorywager.cli.registry import GROUPS, SPELLINGS
 from factorywager.errors import LockedError, PlatformError
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
@@ -24,19 +25,20 @@ TOKEN = "sk_live_" + "4eC39HqLyjWDarjtT1zdp7dc"
         ("improt", "import"),
         ("rnu", "run"),
         ("LIST", "list"),
-        ("hist", "history"),
-        ("vualt", "vault"),
-        ("backup", "vault backup"),
-        ("bakup", "vault backup"),
-        ("vault bakup", "vault backup"),
+        ("hist", "secret history"),
+        ("vualt", "store"),
+        ("backup", "store backup"),
+        ("bakup", "store backup"),
+        ("vault bakup", "store backup"),
         ("team lst", "team list"),
         ("team rm", "team remove"),
         ("vault ls", "list --store vault"),
-        ("rm", "delete"),
-        ("remove", "delete"),
-        ("ls", "list"),
-        ("exec", "run"),
-        ("login", "vault unlock"),
+        ("invite", "team add"),
+        ("view", "get"),
+        ("sandbox", "run --sandbox"),
+        ("store lease lst", "store lease list"),
+        ("agent rule ls", "agent rule list"),
+        ("project run", "run"),
         ("undo", "import --undo"),
         ("unset", "delete"),
     ],
@@ -52,13 +54,19 @@ def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
     assert typed not in str(error.hint)
 
 
+@pytest.mark.parametrize(("typed", "hint"), [("login", "no account"), ("daemon", "by itself"), ("uninstall", "--undo")])
+def test_a_command_that_is_not_needed_says_why(typed: str, hint: str) -> None:
+    error = make_unknown_command_error(typed)
+    assert (error.message, hint in str(error.hint)) == ("unknown command", True)
+
+
 def test_help_for_a_mistyped_command_suggests_its_help() -> None:
     assert "did you mean `fw help delete`?" in str(make_unknown_command_error("delte", in_help=True))
 
 
 def test_every_synonym_leads_to_a_command() -> None:
-    assert {each.partition(" --")[0] for each in mistyped._SYNONYMS.values()} <= set(NAMES)
-    assert mistyped._SYNONYMS.keys().isdisjoint(NAMES)
+    assert {each.partition(" --")[0] for each in mistyped._SYNONYMS.values()} <= set(VISIBLE)
+    assert mistyped._SYNONYMS.keys().isdisjoint({*SPELLINGS, *GROUPS})
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,7 @@ def test_commands_options_names_and_files_are_offered(command: CommandLine) -> N
     assert command("set", "mine", "--service", "my tool", stdin=b"made-up").status == 0
     (command.directory / "app.env").touch()
     wanted = {
-        "fw st": {"store-token", "store-db", "status"},
+        "fw st": {"store", "status"},
         "factorywager vault re": {"rekey", "repair", "restore"},
         "cd .;  fw help --": {"--all"},
         "fw get --store=v": {"--store=vault"},

@@ -123,7 +123,7 @@ def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
     error = make_unknown_command_error("team foo")
     assert "did you mean" not in str(error)
     assert error.hint == "run `fw help team` to list the commands"
-    assert "did you mean `fw vault`?" in str(make_unknown_command_error("vualt"))
+    assert "did you mean `fw store`?" in str(make_unknown_command_error("vualt"))
 
 
 def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import sys
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
@@ -12,12 +14,23 @@ import pytest
 from factorywager import errors
 from factorywager.cli import main
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import NAMES, load
+from factorywager.cli.registry import NAMES, SPELLINGS, load
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNSEARCHED
 from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
-from harness.pages.reference import ENTRY, PAGE, PATH, SCHEMA, SECTIONS, SHARED, generated, problems, schema_file
+from harness.pages.reference import (
+    DOCUMENTED,
+    ENTRY,
+    PAGE,
+    PATH,
+    SCHEMA,
+    SECTIONS,
+    SHARED,
+    generated,
+    problems,
+    schema_file,
+)
 from harness.servers.lender import leave
 from harness.team import SOMEBODY, pair
 
@@ -67,7 +80,9 @@ def test_notes_are_kept_and_never_lost() -> None:
 
 
 def test_every_command_is_documented_and_no_other() -> None:
-    assert set(SECTIONS) == set(NAMES)
+    assert set(SECTIONS) == set(DOCUMENTED)
+    # the aliases' table has the `sync` commands, as forms of `store sync`
+    assert {SPELLINGS[name] for name in DOCUMENTED} == {name for name in NAMES if not name.startswith("sync ")}
 
 
 def test_the_common_options_are_documented_and_no_others() -> None:
@@ -78,7 +93,7 @@ def test_the_shared_options_are_documented_and_no_others() -> None:
     assert _mentioned(_SHARED) == _flags(SHARED)
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", DOCUMENTED)
 def test_every_option_and_argument_is_documented_and_no_other(name: str) -> None:
     text = SECTIONS[name]
     fields = _fields(name)
@@ -174,6 +189,10 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     ],
     "sync plan": [("allow",), ("set", "x", "made-up", "--service", "p"), ("sync", "plan")],
     "sync apply": [("allow",), ("set", "x", "made-up", "--service", "p"), ("sync", "apply")],
+    "store sync": [("store", "sync", "--status")],
+    "store export": [("set", "x", "made-up"), ("store", "export", "--format", "bitwarden", "--output", "all.json")],
+    "agent install": [("init",), ("agent", "install", "claude", "--dry-run")],
+    "agent uninstall": [("init",), ("agent", "install", "claude"), ("agent", "uninstall", "claude")],
     "sync status": [("sync", "status")],
     "sync undo": [
         ("allow",),
@@ -205,19 +224,20 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
 # print has other programs' forms, `env-file` runs until it is stopped
 # (tests/running/exports/test_env_file.py), and `ui` needs a terminal (tests/addons/ui).
 _ELSEWHERE = {"adopt", "audit checkpoint", "audit export", "env-file", "helper", "mcp", "run", "sync watch", "ui"}
-_ELSEWHERE |= {"forward", "ssh"}  # they leave the output to another program (tests/addons/forwarding)
+_ELSEWHERE |= {"agent run", "forward", "ssh"}  # they leave the output to another program (tests/addons/forwarding)
 
 
 @pytest.mark.parametrize("name", sorted(set(NAMES) - _ELSEWHERE))
 def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=localhost\nJWT_SECRET=\nOTHER=made-up\n")
     command.env["EDITOR"] = "true"
+    command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), os.environ["PATH"]])
     if name in ("vault unlock", "vault lock"):
         phrase = command.directory / "phrase"
         phrase.touch(0o600)
         phrase.write_text("made up\n")
         command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
-    if name.startswith("sync"):
+    if "sync" in name:
         pair(command)
     if name.startswith("lease"):
         leave(command)

@@ -1,81 +1,16 @@
-"""What is shown fits terminals of 40 to 200 columns; colours, and what `help` and `list` print."""
+"""What is shown fits terminals of 40 to 200 columns; colours, and what `list` prints."""
 
 from __future__ import annotations
 
 import json
-import re
 import subprocess
 import sys
 
 import pytest
 
-from factorywager.cli.help import format_all_commands, format_family, format_overview, reflow
-from factorywager.cli.parser import build_parser
-from factorywager.cli.registry import FAMILIES, HIDDEN, NAMES, load
 from factorywager.system.terminal.width import display_width, layout_table, wrap_lines
 from harness.command_line import CommandLine
 from harness.terminal import Terminal
-
-
-@pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
-def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("COLUMNS", str(columns))
-    said = {"": format_overview(), "--all": format_all_commands()} | {name: format_family(name) for name in FAMILIES}
-    for name in NAMES:
-        command = load(name)
-        said[name] = build_parser(f"factorywager {name}", command.Options, reflow(command.__doc__ or "")).format_help()
-    lines = [line.strip() for text in said.values() for line in text.splitlines() if display_width(line) > columns]
-    assert [line for line in lines if " " in line] == []  # one word is left to the terminal, to be copied whole
-
-
-def test_help_knows_the_width_of_its_terminal(command: CommandLine) -> None:
-    for columns in (40, 200):
-        done = command("help", "migrate", env={"COLUMNS": str(columns)})
-        assert (done.status, done.err) == (0, "")
-        assert columns // 2 < max(map(len, done.out.decode().splitlines())) <= columns
-
-
-def test_the_program_alone_fits_one_screen_with_the_prompt_below(command: CommandLine) -> None:
-    command.env["COLUMNS"] = "80"
-    alone = command()
-    assert (alone.status, alone.out) == (2, b"")
-    assert alone.err == command("--help").out.decode()
-    for files in ((), (".env",), (".env", "factorywager.toml")):
-        for name in files:
-            (command.directory / name).touch()
-        lines = command("help").out.decode().splitlines()
-        assert len(lines) <= 22  # of 24: the line that was typed, and the next prompt
-        assert max(map(len, lines)) <= 80
-        first = "fw setup " if "factorywager.toml" in files else "fw import "
-        assert [line.strip().startswith(first) for line in lines].count(True) == 1
-        assert any(line.strip().startswith("fw run -- ") for line in lines)
-
-
-def test_every_command_is_one_step_away(command: CommandLine) -> None:
-    listed = command("help", "--all").out.decode()
-    assert listed == command("--help", "--all").out.decode()
-    for name in set(NAMES) - HIDDEN:
-        first, _, last = name.partition(" ")
-        assert re.search(rf"^  {first} ", listed, re.M), name
-        if last:
-            assert re.search(rf"^  {name} ", command("help", first).out.decode(), re.M), name
-    assert listed.index("\nShortcuts for common secrets:") > listed.index("\n  vault ")
-
-
-@pytest.mark.parametrize("name", FAMILIES)
-def test_a_family_alone_prints_its_commands(name: str, command: CommandLine) -> None:
-    alone = command(name)
-    assert (alone.status, alone.out) == (2, b"")
-    assert alone.err == command("help", name).out.decode()
-
-
-def test_help_explains_a_command_as_its_option_does(command: CommandLine) -> None:
-    assert command("help").out == command("--help").out
-    assert command("help", "vault").out == command("vault", "--help").out
-    assert command("help", "vault", "init").out == command("vault", "init", "--help").out
-    done = command("help", "mirgate")
-    assert done.status == 2
-    assert "did you mean `fw help migrate`?" in done.err
 
 
 @pytest.mark.parametrize("columns", [40, 80, 200])

@@ -14,7 +14,7 @@ import pytest
 
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.reader import split_command_line
-from factorywager.cli.registry import FAMILIES, NAMES, load
+from factorywager.cli.registry import GROUPS, NAMES, load
 from harness.parts import require
 
 ROOT = Path(__file__).parents[2]
@@ -188,7 +188,7 @@ def test_a_command_line_in_the_prose_can_be_typed(span: str) -> None:
     """Its command and its options exist; what stands for something (NAME, …) is taken as it is."""
     words = [word for word in span.replace("…", "").split()[1:] if word not in ("|", ">")]
     line = split_command_line([word.strip("'\"") for word in words])
-    if line.command in ("help", "") or line.command in FAMILIES:
+    if line.command in ("help", "", "COMMAND") or line.command in GROUPS:
         return
     assert line.command in NAMES
     fields = (*CommonOptions.FIELDS, *load(line.command).Options.FIELDS)

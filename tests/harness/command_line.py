@@ -135,3 +135,10 @@ def _compare_lines(command: str, wanted: list[str], said: list[str]) -> None:
 
 def _difference(command: str, wanted: list[str], said: list[str]) -> str:
     return "\n".join([f"$ {command}", "--- expected", *wanted, "--- said", *said])
+
+
+# The commands that do nothing without a manifest.
+NEEDS_PROJECT = (
+    *("add", "check", "setup", "explain", "export", "env-file", "inject", "hook", "allow", "deny", "schema"),
+    *("rule add", "rule list", "agent install"),
+)

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.command_tree import TOP_LEVEL, VISIBLE
 from factorywager.cli.options import CommonOptions
-from factorywager.cli.registry import NAMES, load
+from factorywager.cli.registry import GROUPS, load
 from harness.pages import manual
 from harness.parts import require
 
@@ -61,7 +62,7 @@ def _shown(name: str) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", [name for name in VISIBLE if name not in GROUPS])
 def test_a_section_shows_what_the_help_shows(name: str) -> None:
     section = re.search(rf"^   fw {name}\n(.*?)^ {{0,3}}\S", _shown("factorywager.1"), re.M | re.S)
     assert section is not None
@@ -76,7 +77,7 @@ def test_a_section_shows_what_the_help_shows(name: str) -> None:
 
 def test_the_overview_names_every_command() -> None:
     page = _shown("factorywager.1")
-    for name in NAMES:
+    for name in TOP_LEVEL:
         assert re.search(rf"^ +{name}( |$)", page, re.M), name
     for field in CommonOptions.FIELDS:
         assert field.flags[0] in page

@@ -35,7 +35,7 @@ _REVEALING_OPTIONS: Final = {
 _POLICY_COMMANDS: Final = frozenset({"allow", "rule add"})
 
 
-def check_command_allowed(command: str, options: object) -> None:
+def check_command_allowed(command: str, options: object, typed: str) -> None:
     """Refuse commands that a program behind the broker must not use.  This prevents accidents, and nothing more.
 
     Raises:
@@ -44,13 +44,13 @@ def check_command_allowed(command: str, options: object) -> None:
     giving = [f"--{name}" for name in _REVEALING_OPTIONS.get(command, ()) if getattr(options, name)]
     if command in _REVEALING_COMMANDS or giving:
         _reject(
-            " ".join([command, *giving]),
+            " ".join([typed, *giving]),
             "is disabled under `fw run --broker` because it would reveal secrets",
             "use the placeholder in the environment variable; the broker replaces it in allowed requests",
         )
     if command in _POLICY_COMMANDS:
         _reject(
-            command,
+            typed,
             "is disabled under `fw run --broker`",
             "run it in another terminal; if you are an agent, ask the user to do so",
         )

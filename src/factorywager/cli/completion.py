@@ -6,6 +6,7 @@ It never prompts, and gives up after two seconds because the user is waiting.
 from __future__ import annotations
 
 import os
+import re
 import sys
 import warnings
 from argparse import ArgumentParser, Namespace
@@ -15,10 +16,11 @@ from ..errors import FactoryWagerError
 from ..model import Info
 from ..stores.registry import PROVIDERS
 from .command_session import CommandSession
+from .command_tree import DESCRIPTIONS, VISIBLE
 from .options import CommonOptions
 from .output import Output
 from .parser import Completer, add_options
-from .registry import FAMILIES, GROUPS, NAMES, load
+from .registry import GROUPS, SPELLINGS, load
 
 _TIMEOUT = 2.0
 
@@ -31,32 +33,40 @@ def complete() -> None:
     if request := os.environ.get("_ARGCOMPLETE_WORDS"):
         from .powershell_completion import answer_request
 
-        sys.stdout.write(answer_request(build_full_parser(), request))
+        sys.stdout.write(answer_request(build_full_parser(request), request))
         sys.stdout.flush()
         os._exit(0)
-    argcomplete.autocomplete(build_full_parser(), always_complete_options=False)  # options only after a `-`
+    parser = build_full_parser(os.environ.get("COMP_LINE", ""))
+    argcomplete.autocomplete(parser, always_complete_options=False)  # options only after a `-`
 
 
-def build_full_parser() -> ArgumentParser:
-    """The parser of all commands at once: slow to build, and used for completion only."""
+def build_full_parser(line: str = "") -> ArgumentParser:
+    """Build the parser of all visible commands, and of the hidden ones that ``line`` already names. This is slow."""
     root = ArgumentParser(prog="factorywager", add_help=False)
     add_options(root, CommonOptions, _COMPLETERS)
     commands = root.add_subparsers(metavar="COMMAND")
     help_parser = commands.add_parser("help", help="show help for a command", add_help=False)
     help_parser.add_argument("--all", action="store_true", help="list all commands")
     help_parser.add_argument("command", nargs="*").completer = _complete_commands  # type: ignore[attr-defined]
-    families = {
-        family: commands.add_parser(family, help=summary).add_subparsers(metavar="COMMAND")
-        for family, summary in FAMILIES.items()
-    }
-    for group in GROUPS.values():
-        for name, summary in group.items():
-            family, _, last = name.rpartition(" ")
-            subparsers = families[family] if family else commands
+    typed = set(re.findall(r"[\w-]+", line))
+    hidden = [name for name in sorted({*GROUPS, *SPELLINGS} - {*VISIBLE}) if _find_hidden_word(name) in typed]
+    subparsers = {"": commands}
+    for name in (*VISIBLE, *hidden):
+        group, _, last = name.rpartition(" ")
+        summary = DESCRIPTIONS[name].summary if name in VISIBLE else ""
+        parser = subparsers[group].add_parser(last, help=summary, add_help=name in GROUPS)
+        if name in GROUPS:
+            subparsers[name] = parser.add_subparsers(metavar="COMMAND")
+        else:
             command = load(name)
-            completers = _COMPLETERS | getattr(command, "COMPLETERS", {})
-            add_options(subparsers.add_parser(last, help=summary, add_help=False), command.Options, completers)
+            add_options(parser, command.Options, _COMPLETERS | getattr(command, "COMPLETERS", {}))
     return root
+
+
+def _find_hidden_word(name: str) -> str:
+    """Return the first word of a hidden name that completion does not offer."""
+    first, *rest = name.split()
+    return rest[0] if first in VISIBLE else first
 
 
 def complete_names(prefix: str, parsed_args: Namespace, **_: object) -> list[str]:
@@ -103,7 +113,7 @@ def _can_offer(text: str, prefix: str) -> bool:
 
 def _complete_commands(parsed_args: Namespace, **_: object) -> list[str]:
     before = getattr(parsed_args, "command", None) or []
-    return [words[len(before)] for name in NAMES if (words := name.split())[: len(before)] == before != words]
+    return [words[len(before)] for name in VISIBLE if (words := name.split())[: len(before)] == before != words]
 
 
 def _complete_formats(**_: object) -> list[str]:

@@ -10,10 +10,11 @@ from typing import Final
 from ..errors import ArgumentValueError
 from ..model import __version__
 from ..system.terminal.width import terminal_width, wrap_lines
+from .command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
-from .registry import FAMILIES, FORMER, GROUPS, HIDDEN, NAMES, CommandModule, load
+from .registry import GROUPED, GROUPS, NAMES, SPELLINGS, get_display_name, load
 
 _COLUMNS: Final = "   "  # separates two columns in a command's docstring
 
@@ -29,60 +30,40 @@ _FIRST_STEPS: Final = {
     "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
-_COMMON_COMMANDS: Final = {
-    "set, get, list": "store, print and list secrets",
-    "ui": "browse and manage secrets in a terminal UI",
-    "status": "show the secrets that need attention",
-    "check, setup": "check a project's variables; enter missing values",
-    "checkup": "find the plaintext credentials on this computer",
-    "scan, rotate": "find plaintext copies; replace a secret",
-    "doctor": "diagnose problems with your setup",
-}
-
-_MORE: Final = "Run `fw help --all` for all commands, or `fw help COMMAND` for details."
-
-_USAGE: Final = "usage: fw COMMAND [OPTIONS]\n"
-
-_FOOTER: Final = """\
-Common options: --service, --store, --json, --timeout, --no-input, --color and --quiet. Run `fw help COMMAND` for
-details on a command. To enter a secret, pipe it in or type it at the prompt.
-"""
+_MORE: Final = f"Also: {', '.join(UTILITIES)}. Run `fw help COMMAND` for details."
 
 
 def handle_non_command(line: CommandLine) -> int:
     """Handle ``--help``, ``--version`` and ``help``. Any other line without a command is an error."""
-    if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in FAMILIES):
-        return _help([line.command] if line.command else [], line.arguments)
+    if {"-h", "--help"} & set(line.arguments) and (not line.command or line.command in GROUPS):
+        return _help(line.command.split(), line.arguments)
     if line.arguments[:1] in (["--version"], ["-V"]) and not line.command:
         write(format_version().encode() + b"\n")
         return 0
     if line.command == "help":
         return _help([word for word in line.arguments if not word.startswith("-")], line.arguments)
-    if not line.arguments and (not line.command or line.command in FAMILIES):
-        write_stderr(adapt_program_name(format_family(line.command) if line.command else format_overview()), end="")
+    if not line.arguments and (not line.command or line.command in GROUPS):
+        write_stderr(adapt_program_name(format_members(line.command) if line.command else format_overview()), end="")
         return ArgumentValueError.exit_status
     if not line.command:
-        raise ArgumentValueError("missing command", hint="run `fw help --all` to list the commands")
+        raise ArgumentValueError("missing command", hint="run `fw help` to list the commands")
     raise make_unknown_command_error(line.command)
 
 
 def _help(words: Sequence[str], options: Sequence[str]) -> int:
-    """Serve ``factorywager help [--all] [COMMAND]``."""
+    """Serve ``fw help [--all] [COMMAND]``."""
     name = " ".join(words)
-    if name in NAMES or name in FORMER:
-        return print_command_help(f"fw {name}", load(name))
-    if name and name not in FAMILIES:
+    if name in SPELLINGS:
+        return print_command_help(name, full=True)
+    if name and name not in GROUPS:
         raise make_unknown_command_error(name, in_help=True)
-    write(
-        adapt_program_name(
-            format_family(name) if name else format_all_commands() if "--all" in options else format_overview()
-        ).encode()
-    )
+    text = format_members(name) if name else format_all_commands() if "--all" in options else format_overview()
+    write(adapt_program_name(text).encode())
     return 0
 
 
 def format_overview() -> str:
-    """Return the short help for newcomers, which fits a terminal of 80 columns and 24 lines."""
+    """Return the top-level commands, and then the first steps in this directory, which stay on a short screen."""
     from ..project.location import get_current_directory, may_have_project
 
     title, first = "Get started, in a project with a .env file", _FIRST_STEPS["a .env file"]
@@ -90,41 +71,41 @@ def format_overview() -> str:
         title, first = "In this project", _FIRST_STEPS["a project"]
     elif os.path.lexists(".env"):
         title = "Get started with the .env file in this directory"
-    commands = {f"fw {words}": summary for words, summary in first.items()}
-    return "\n".join(
-        [
-            reflow(_ABOUT),
-            _format_group(title, commands),
-            _format_group("Common commands", _COMMON_COMMANDS),
-            reflow(_MORE),
-        ]
-    )
+    steps = _format_group(title, {f"fw {words}": summary for words, summary in first.items()})
+    sections = [_format_commands(heading, names) for heading, names in SECTIONS.items()]
+    return "\n".join([reflow(_ABOUT), *sections, reflow(_MORE), steps])
 
 
 def format_all_commands() -> str:
-    """All commands with their summaries; a family has one line."""
-    groups = {
-        title: {name: summary for name, summary in commands.items() if " " not in name and name not in HIDDEN}
-        for title, commands in GROUPS.items()
-    }
-    parts = [_format_group(title, commands) for title, commands in groups.items() if commands]
-    parts.insert(-1, _format_group("Command groups (see `fw help GROUP`)", FAMILIES))
-    return "\n".join([_USAGE, *parts, reflow(_FOOTER)])
+    """Return the top-level commands, and the subcommands of each group."""
+    sections = [_format_commands(heading, names) for heading, names in SECTIONS.items()]
+    groups = [_format_subcommands(name) for name in TOP_LEVEL if name in GROUPS]
+    return "\n".join(["usage: fw COMMAND [OPTIONS]\n", *sections, *groups, reflow(_MORE)])
 
 
-def format_family(first: str) -> str:
-    """The commands whose name begins with this word."""
-    commands = {name: summary for group in GROUPS.values() for name, summary in group.items()}
-    members = {name: summary for name, summary in commands.items() if name.startswith(f"{first} ")}
-    usage = "\n".join(wrap_lines(f"usage: fw {first} COMMAND [OPTIONS]", terminal_width(), 8))
-    return "\n".join(
-        [f"{usage}\n", _format_group(FAMILIES[first][0].upper() + FAMILIES[first][1:], members), reflow(_FOOTER)]
-    )
+def format_members(group: str) -> str:
+    """Return a group's help. A hidden group, such as ``vault``, gets that of the group which has its commands now."""
+    if group not in DESCRIPTIONS:
+        member = next(name for name in NAMES if name.startswith(f"{group} "))
+        group = GROUPED.get(member, "store sync").rpartition(" ")[0]
+    usage = "\n".join(wrap_lines(f"usage: fw {group} COMMAND [OPTIONS]", terminal_width(), 8))
+    more = reflow(f"Run `fw help {group} COMMAND` for details.")
+    return "\n".join([f"{usage}\n", _format_subcommands(group), more])
+
+
+def _format_subcommands(group: str) -> str:
+    summary = DESCRIPTIONS[group].summary
+    names = [name for name in DESCRIPTIONS if name.startswith(f"{group} ") and name not in GROUPS]
+    return _format_commands(summary[0].upper() + summary[1:], names)
+
+
+def _format_commands(title: str, names: Sequence[str]) -> str:
+    return _format_group(title, {name: DESCRIPTIONS[name].summary for name in names})
 
 
 def _format_group(title: str, rows: Mapping[str, str]) -> str:
     """Rows in two columns below their title, or each summary below its name if the terminal is too narrow."""
-    name_width = max(15, *map(len, rows))
+    name_width = max(10, *map(len, rows))
     fits_beside = (
         name_width + max(map(len, rows.values())) < terminal_width() - 4 or name_width < terminal_width() // 2 - 4
     )
@@ -153,16 +134,25 @@ def _reflow_paragraph(text: str) -> str:
     return "\n".join(lines)
 
 
-def print_command_help(program: str, command: CommandModule) -> int:
-    """Print the help of one command."""
+def print_command_help(typed: str, *, full: bool) -> int:
+    """Print a command's purpose, an example and its own options.
+
+    Args:
+        full: also print the rest of its docstring and the common options, as ``fw help COMMAND`` does.
+    """
     from .parser import build_parser
 
-    description = reflow(adapt_program_name(command.__doc__ or ""))
-    write(
-        adapt_program_name(
-            build_parser(adapt_program_name(program), command.Options, description).format_help()
-        ).encode()
-    )
+    command, name = load(typed), get_display_name(SPELLINGS[typed])
+    purpose, _, details = (command.__doc__ or "").strip().partition("\n\n")
+    parts = [reflow(adapt_program_name(purpose))]
+    if name in DESCRIPTIONS:
+        example = wrap_lines(adapt_program_name(f"  {format_example(name)}"), terminal_width(), 6)
+        parts.append("\n".join(["example:", *example, ""]))
+    if full and details:
+        parts.append(reflow(adapt_program_name(details)))
+    parser = build_parser(adapt_program_name(f"fw {typed}"), command.Options, "\n".join(parts), has_common=full)
+    more = f"Run `fw help {name}` for {'details and ' if details else ''}common options, such as --json."
+    write(adapt_program_name(parser.format_help() + ("" if full else f"\n{reflow(adapt_program_name(more))}")).encode())
     return 0
 
 

@@ -113,23 +113,21 @@ def run_line(
 
         complete()
     from .output import set_color_mode
-    from .reader import split_command_line
-    from .registry import FORMER, NAMES, load
+    from .reader import HelpRequested, parse_options, split_command_line
+    from .registry import FORMER, SPELLINGS, load
 
     line = split_command_line(argv)
-    if line.command not in NAMES and line.command not in FORMER:
+    if line.command not in SPELLINGS:
         from .help import handle_non_command
 
         return handle_non_command(line)
-    program, command = f"fw {line.command}", load(line.command)
-    from .reader import HelpRequested, parse_options
-
+    program, command = f"fw {line.typed}", load(line.command)
     try:
         options = parse_options(command.Options, line.arguments, program, line.before)
     except HelpRequested:
         from .help import print_command_help
 
-        return print_command_help(program, command)
+        return print_command_help(line.typed, full=False)
     output.quiet, output.as_json = options.quiet, options.json
     set_color_mode(options.color)
     if line.command in FORMER:
@@ -142,23 +140,28 @@ def run_line(
     from .command_session import CommandSession
     from .results import print_result
 
+    name = options.get_equivalent_command() or line.command
     if is_behind_broker():
         from .command_guards import check_command_allowed
 
-        check_command_allowed(line.command, options)
+        check_command_allowed(name, options, line.typed)
 
     if "WSL_DISTRO_NAME" in os.environ:  # `is_wsl`, without its import
         from ..project.location import enter_stored_spelling
 
         enter_stored_spelling()
-    session = (make_session or CommandSession)(line.command, options, output, alone=alone)
+    session = (make_session or CommandSession)(name, options, output, alone=alone)
     if session.settings.store == FORWARDED:
         from .command_guards import reject_writing_command
 
-        reject_writing_command(line.command)
+        reject_writing_command(name)
     with output.showing_warnings(mark=not session.dry_run):
         try:
             session.check_profile()
+            if name != line.typed and name.startswith("vault "):
+                from .vault.current import check_store_is_vault
+
+                check_store_is_vault(session)
             return print_result(command.run(session, options), output)
         except FactoryWagerError as error:
             if error.service is not None and error.name is not None:

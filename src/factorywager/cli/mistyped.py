@@ -8,46 +8,39 @@ from typing import Final
 
 from ..errors import ArgumentValueError
 from ..model.suggestions import suggest_name
-from .registry import FAMILIES, HIDDEN, NAMES
+from .command_tree import TOP_LEVEL, VISIBLE
+from .registry import ALIASES, GROUPED, GROUPS, SPELLINGS, get_display_name
 
-# Names of these commands in pass, gopass, chamber, fnox, dotenvx and the shell.  Some resemble the name of a command
-# that does the opposite: `unset` and `set`.
-_SYNONYMS: Final = MappingProxyType(
-    {
-        "cat": "get",
-        "cp": "copy",
-        "create": "set",
-        "decrypt": "get",
-        "del": "delete",
-        "env": "export",
-        "exec": "run",
-        "generate": "set",
-        "insert": "set",
-        "log": "audit show",
-        "login": "vault unlock",
-        "logout": "vault lock",
-        "ls": "list",
-        "move": "rename",
-        "mv": "rename",
-        "printenv": "get",
-        "put": "set",
-        "read": "get",
-        "remove": "delete",
-        "rm": "delete",
-        "rollback": "restore",
-        "search": "find",
-        "show": "get",
-        "store": "set",
-        "totp": "otp",
-        "trust": "allow",
-        "tui": "ui",
-        "undo": "import --undo",
-        "unset": "delete",
-        "untrust": "deny",
-        "write": "set",
-        "x": "run",
-    }
-)
+# What these commands are called in pass, gopass, chamber, fnox, dotenvx and the shell. Some of the words resemble a
+# command that does the opposite, such as `unset` and `set`.
+_OTHER_NAMES: Final = {
+    "get": "cat decrypt printenv read show view",
+    "set": "create generate insert put write update",
+    "delete": "del unset",
+    "audit show": "log logs",
+    "secret move": "move",
+    "secret restore": "rollback",
+    "secret find": "search",
+    "secret otp": "totp",
+    "project allow": "trust",
+    "project deny": "untrust",
+    "ui": "tui",
+    "import --undo": "undo",
+    "run": "x start",
+    "team add": "invite",
+    "agent run": "broker proxy",
+    "run --sandbox": "sandbox",
+    "doctor": "config info",
+    "project init": "new",
+}
+_SYNONYMS: Final = {word: command for command, words in _OTHER_NAMES.items() for word in words.split()}
+
+# Commands that other tools have and this one does not need, each with its hint.
+_NOT_NEEDED: Final = {
+    **dict.fromkeys(("login", "logout", "signin", "auth"), "there is no account to log in to; start with `fw import`"),
+    "daemon": "the daemon starts and stops by itself; set FACTORYWAGER_READY=0 to turn it off",
+    "uninstall": "first get your secrets back with `fw import --undo` or `fw store export`, then remove the package",
+}
 _SUBCOMMAND_SYNONYMS: Final = MappingProxyType({"ls": "list", "rm": "remove", "enable": "on", "disable": "off"})
 
 _SIMILARITY_CUTOFF: Final = 0.8  # difflib's ratio: `improt` is close to `import`, but `reset` is not close to `set`
@@ -59,40 +52,43 @@ def make_unknown_command_error(name: str, *, in_help: bool = False) -> ArgumentV
     Args:
         in_help: the name was given to `fw help`.
     """
-    if name in FAMILIES:
+    if name in GROUPS:
         hint = f"run `fw {name} --help` to list the subcommands"
         return ArgumentValueError(f"`fw {name}` requires a subcommand", hint=hint)
-    first, _, rest = name.partition(" ")
-    family, word = (first, rest) if first in FAMILIES else ("", name)
-    closest = _suggest_subcommand(family, word.lower()) if family else _suggest_command(word.lower())
+    if name.lower() in _NOT_NEEDED:
+        return ArgumentValueError("unknown command", hint=_NOT_NEEDED[name.lower()])
+    group = max((each for each in GROUPS if name.startswith(f"{each} ")), key=len, default="")
+    word = name.removeprefix(group).strip().lower()
+    closest = _suggest_subcommand(group, word) if group else _suggest_command(word)
     suggestion = ""
     if closest is not None:
         suggestion = (
             f"; did you mean `fw help {closest.partition(' --')[0]}`?" if in_help else f"; did you mean `fw {closest}`?"
         )
-    hint = f"run `fw help {family or '--all'}` to list the commands"
+    hint = f"run `{f'fw help {group}'.rstrip()}` to list the commands"
     return ArgumentValueError(f"unknown command{suggestion}", hint=hint)
 
 
 def _suggest_command(word: str) -> str | None:
     if word in _SYNONYMS:
         return _SYNONYMS[word]
-    commands = [*(name for name in NAMES if " " not in name and name not in HIDDEN), *FAMILIES, "help"]
-    # `backup` for `vault backup`; commands come first, so `lsit` becomes `list` and not `team list`
-    subcommands = {name.partition(" ")[2]: name for name in reversed(NAMES) if " " in name}
-    if word in subcommands and word not in commands:
+    # `backup` for `store backup`; top-level commands come first, so `lsit` becomes `list` and not `team list`
+    subcommands = {name.rpartition(" ")[2]: name for name in reversed(VISIBLE) if " " in name}
+    subcommands |= {"vault": "store"} | {name: grouped for name, grouped in GROUPED.items() if " " not in name}
+    if word in subcommands and word not in TOP_LEVEL:
         return subcommands[word]
-    return _find_typo(word, commands) or subcommands.get(_find_typo(word, list(subcommands)) or "")
+    return _find_typo(word, [*TOP_LEVEL, "help"]) or subcommands.get(_find_typo(word, list(subcommands)) or "")
 
 
-def _suggest_subcommand(family: str, word: str) -> str | None:
-    members = [name.removeprefix(f"{family} ") for name in NAMES if name.startswith(f"{family} ")]
+def _suggest_subcommand(group: str, word: str) -> str | None:
+    members = [name.rpartition(" ")[2] for name in (*SPELLINGS, *sorted(GROUPS)) if name.rpartition(" ")[0] == group]
     if (closest := _find_typo(_SUBCOMMAND_SYNONYMS.get(word, word), members)) is not None:
-        return f"{family} {closest}"
-    command = _SYNONYMS.get(word, word)
-    if family in ("vault", "team") and command in ("get", "set", "list", "delete"):  # they are also stores
-        return f"{command} --store {family}"
-    return None
+        name = f"{group} {closest}"
+        return get_display_name(SPELLINGS.get(name, name))
+    command = ALIASES.get(word) or _SYNONYMS.get(word, word)
+    if group in ("vault", "team") and command in ("get", "set", "list", "delete"):  # they are also stores
+        return f"{command} --store {group}"
+    return command if command in TOP_LEVEL or command.startswith(f"{group} ") else None
 
 
 def _find_typo(word: str, names: Sequence[str]) -> str | None:

@@ -185,6 +185,8 @@ class BaseOptions:
                 if isinstance(value, OptionField):
                     value.name = name
                     found[name] = value
+                else:  # a subclass removes an option by giving it a constant value
+                    found.pop(name, None)
         cls.FIELDS = tuple(found.values())
 
     def __init__(self, **values: Any) -> None:
@@ -196,6 +198,10 @@ class BaseOptions:
     def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
         """Return the words to read. A command that accepts another program's options moves them behind ``--``."""
         return words
+
+    def get_equivalent_command(self) -> str | None:
+        """Return the command that this one is a form of. Guards and the audit log then treat the two alike."""
+        return None
 
     def reject_other_options(self, label: str, *, besides: Sequence[str] = ()) -> None:
         """Reject all options but ``label`` and the common ones: nothing that was given is ignored.

@@ -26,8 +26,10 @@ class _Formatter(argparse.RawDescriptionHelpFormatter):
         return textwrap.wrap(" ".join(text.split()), width, break_on_hyphens=False)
 
 
-def build_parser(program: str, options_class: type[CommonOptions], description: str | None) -> argparse.ArgumentParser:
-    """A parser of one command, which shows help as ``format_help``."""
+def build_parser(
+    program: str, options_class: type[CommonOptions], description: str | None, *, has_common: bool = True
+) -> argparse.ArgumentParser:
+    """Build the parser that formats one command's help, with or without the common options."""
     result = argparse.ArgumentParser(
         prog=program,
         usage=format_usage(program, options_class),
@@ -36,7 +38,7 @@ def build_parser(program: str, options_class: type[CommonOptions], description: 
         add_help=False,
         formatter_class=_Formatter,
     )
-    add_options(result, options_class)
+    add_options(result, options_class, has_common=has_common)
     return result
 
 
@@ -55,12 +57,16 @@ def add_options(
     parser: argparse.ArgumentParser,
     options_class: type[CommonOptions],
     completers: Mapping[str, Completer] = _NO_COMPLETERS,
+    *,
+    has_common: bool = True,
 ) -> None:
     """Add what ``options_class`` declares; the common options come last, in a group of their own."""
     common = parser.add_argument_group("common options")
     shared = {field.name for field in CommonOptions.FIELDS}
     groups: dict[tuple[str, ...], Any] = {}
     for field in options_class.FIELDS:
+        if field.name in shared and not has_common:
+            continue
         group: Any = common if field.name in shared else parser
         names = next((names for names in options_class.EXCLUSIVE if field.name in names), None)
         if group is parser and names is not None:
@@ -70,7 +76,8 @@ def add_options(
         action = _add_field(group, field)
         if field.name in completers:
             action.completer = completers[field.name]  # type: ignore[attr-defined]  # where argcomplete looks for it
-    common.add_argument("-h", "--help", action="help", help="show this help and exit")
+    if has_common:
+        common.add_argument("-h", "--help", action="help", help="show this help and exit")
 
 
 def _add_field(group: Any, field: OptionField) -> argparse.Action:

@@ -17,21 +17,23 @@ from typing import Any, Final, NoReturn, TypeVar
 from ..errors import ArgumentValueError
 from ..model.named_tuple import NamedTuple
 from .options import BaseOptions, CommonOptions, OptionField
-from .registry import FAMILIES
+from .registry import GROUPS, SPELLINGS
 
 
 class CommandLine(NamedTuple):
     """An argument list, split.
 
     Attributes:
-        command: the command's name; the words found so far if the line is incomplete.
+        command: the command's name in the registry; the words found so far if they name no command.
         arguments: everything else, in order.
         before: how many of these stood before the command.
+        typed: the command's name as it was typed.
     """
 
     command: str
     arguments: list[str]
     before: int = 0
+    typed: str = ""
 
 
 def split_command_line(argv: Sequence[str]) -> CommandLine:
@@ -50,9 +52,10 @@ def split_command_line(argv: Sequence[str]) -> CommandLine:
             at += 2 if rest[at] in with_value else 1
             continue
         words.append(rest.pop(at))
-        if " ".join(words) not in FAMILIES:
+        if " ".join(words) not in GROUPS:
             break
-    return CommandLine(" ".join(words), rest, at)
+    typed = " ".join(words)
+    return CommandLine(SPELLINGS.get(typed, typed), rest, at, typed)
 
 
 O = TypeVar("O", bound=BaseOptions)  # noqa: E741 - options

@@ -1,4 +1,8 @@
-"""Every command's name and summary.  A command's module is imported only when that command runs."""
+"""Every command's module and spellings. A command's module is imported only when that command runs.
+
+A command is identified by the name under which it was first released, because the audit log and the JSON schema record
+that name. `GROUPED` has the name that help and docs use instead, and `command_tree.py` has the summaries.
+"""
 
 from __future__ import annotations
 
@@ -23,198 +27,91 @@ class CommandModule(Protocol):
         """Run the command.  Failures are raised; the type of the result's document is the schema of ``--json``."""
 
 
-GROUPS: Final = MappingProxyType(
+# The folder of each command: `FOLDER/commands/NAME.py`, where NAME is the command's last word.
+_FOLDERS: Final = {
+    "cli.secrets": "set, get, list, delete, edit, copy, rename, otp, find, purge, "
+    "store-token, get-token, store-db, get-db, generate-jwt",
+    "cli.history": "history, diff, restore",
+    "cli.protect": "protect",
+    "addons.diagnostics": "status, doctor, checkup",
+    "addons.rotation": "rotate, revoke",
+    "migration": "import, migrate, adopt, init, setup, check",
+    "cli.project": "add, explain, allow, deny, schema",
+    "running": "run, export, env-file, inject, hook, agent run, store export",
+    "addons.broker": "rule add, rule list, mcp",
+    "addons.forwarding": "ssh, forward",
+    "addons.integrations": "integrate, helper, agent install, agent uninstall",
+    "addons.scan": "scan, prove",
+    "addons.ui": "ui",
+    "addons.demo": "demo",
+    "addons.bench": "bench",
+    "cli": "completion, version",
+    "addons.leases": "lease list, lease revoke, lease cleanup",
+    "cli.vault": "vault init, vault status, vault unlock, vault lock, vault rekey, vault repair, vault history",
+    "addons.backup": "vault backup, vault restore",
+    "cli.team": "team init, team key, team add, team remove, team list, team choose, team repair",
+    "addons.sync": "sync plan, sync apply, sync watch, sync status, sync undo, store sync",
+    "cli.audit": "audit on, audit off, audit show, audit verify, audit review, audit report, audit export, "
+    "audit checkpoint, audit prune",
+}
+_FOLDER_OF: Final = {name: folder for folder, names in _FOLDERS.items() for name in names.split(", ")}
+_MODULE_NAMES: Final = {"agent run": "agent_run", "store export": "store_export"}  # their last words are taken
+
+# Deprecated commands, each with its replacement. They work with a warning, and no help or page lists them.
+FORMER: Final = MappingProxyType({"vault history": "history --store vault"})
+
+NAMES: Final = tuple(name for name in _FOLDER_OF if name not in FORMER)
+
+# The commands that have moved into a group, each with its name there. The released name stays as a hidden alias.
+GROUPED: Final = MappingProxyType(
     {
-        "Secrets": {
-            "set": "store a secret",
-            "get": "print a secret's value",
-            "list": "list secrets without showing their values",
-            "find": "search all services for a secret by name",
-            "edit": "edit a secret in your editor",
-            "copy": "copy a secret to another name, service or store",
-            "rename": "rename a secret, or move it to another service or store",
-            "delete": "delete a secret and its previous versions",
-            "otp": "print a one-time code (TOTP) for two-factor authentication",
-            "history": "list a secret's versions",
-            "diff": "compare two versions of a secret without showing them",
-            "restore": "restore a previous version of a secret",
-            "status": "show the secrets that need attention",
-            "purge": "delete a secret, its history and its undo data",
-            "protect": "require a passphrase or a hardware key to read a secret",
-            "adopt": "copy in secrets that other tools stored in the keyring",
-            "rotate": "replace a secret, both in the store and at its issuer",
-            "revoke": "revoke a secret's previous values",
-        },
-        "Projects": {
-            "import": "move secrets out of .env and write factorywager.toml",
-            "migrate": "copy secrets from other files, such as ~/.netrc",
-            "init": "create factorywager.toml, the project's manifest",
-            "add": "add a variable to factorywager.toml",
-            "check": "check that the project's variables are set and valid",
-            "setup": "prompt for the project's missing values",
-            "explain": "show where a variable's value comes from",
-            "export": "print the project's variables for a shell or another tool",
-            "env-file": "provide a .env file that is never written to disk",
-            "inject": "fill in a template with secrets",
-            "hook": "print a shell hook that loads variables when you cd",
-            "allow": "trust this project's manifest",
-            "deny": "stop trusting this project",
-            "schema": "print a JSON Schema for the manifest or its variables",
-            "rule add": "let the broker add a secret to matching requests",
-            "rule list": "list the broker's rules and the requests that used them",
-        },
-        "Apps, agents and tools": {
-            "run": "run a command with secrets as environment variables",
-            "ssh": "use the project's secrets on another machine, over ssh",
-            "forward": "serve the project's secrets to a container",
-            "mcp": "let coding agents use secrets without seeing them (MCP server)",
-            "integrate": "make git, Docker, npm and other tools use the store",
-            "helper": "act as a credential helper for another tool",
-        },
-        "Leaks": {
-            "checkup": "show what a malicious package could read, and how to fix it",
-            "scan": "find plaintext copies of your secrets",
-            "prove": "print a tamper-evident report of a scan",
-        },
-        "Utilities": {
-            "ui": "browse and manage secrets in a terminal UI",
-            "demo": "take a short tour of an example project",
-            "doctor": "diagnose problems with your setup",
-            "bench": "benchmark the store against similar tools",
-            "completion": "print a shell completion script",
-            "version": "print the version",
-        },
-        "Short-lived credentials": {
-            "lease list": "list leases",
-            "lease revoke": "revoke leases now",
-            "lease cleanup": "revoke leases left behind by killed commands",
-        },
-        "Vault and backups": {
-            "vault init": "create the vault and choose how its key is protected",
-            "vault status": "show the vault's location and key mode",
-            "vault unlock": "unlock the vault for a limited time (Linux only)",
-            "vault lock": "lock the vault now",
-            "vault rekey": "replace the vault's encryption key",
-            "vault repair": "recover the readable secrets from a damaged vault",
-            "vault backup": "back up all secrets to an encrypted file",
-            "vault restore": "restore secrets from a backup file",
-        },
-        "Teams": {
-            "team init": "create an encrypted team file to share through git",
-            "team key": "print your public key so a member can add you",
-            "team add": "give a new member access to the team's secrets",
-            "team remove": "remove a member and list the secrets to rotate",
-            "team list": "list the members and the secrets to rotate",
-            "team choose": "resolve a conflict between two members' changes",
-            "team repair": "repair a damaged team file from git history",
-        },
-        "Sync": {
-            "sync plan": "preview the changes that a sync would make",
-            "sync apply": "sync the store with a remote",
-            "sync watch": "keep syncing until you press Ctrl-C",
-            "sync status": "list the remotes and their sync status",
-            "sync undo": "undo the last sync",
-        },
-        "Audit log": {
-            "audit on": "turn on the audit log",
-            "audit off": "turn off the audit log",
-            "audit show": "show who read or changed which secret",
-            "audit verify": "check that the log has not been tampered with",
-            "audit review": "show unusual and failed operations",
-            "audit report": "summarize the log for a compliance review",
-            "audit export": "export the log for a log collector",
-            "audit checkpoint": "print a signed checkpoint of the log",
-            "audit prune": "remove old records",
-        },
-        "Shortcuts for common secrets": {
-            "store-token": "store a token as the secret tier-api-token",
-            "get-token": "print the secret tier-api-token",
-            "store-db": "store database credentials",
-            "get-db": "print database credentials",
-            "generate-jwt": "generate and store a JWT signing key",
-        },
+        **{name: f"secret {name}" for name in ("edit", "copy", "find", "history", "diff", "restore", "otp")},
+        **{name: f"secret {name}" for name in ("purge", "revoke", "adopt", "migrate")},
+        **{name: f"project {name}" for name in ("init", "add", "explain", "schema", "allow", "deny")},
+        **{name: f"project {name}" for name in ("ssh", "forward", "env-file", "inject")},
+        **{name: f"agent {name}" for name in NAMES if name.startswith(("rule ", "mcp"))},
+        **{name: f"store {name}" for name in NAMES if name.startswith(("lease ", "bench"))},
+        **{name: name.replace("vault", "store") for name in NAMES if name.startswith("vault ")},
+        "rename": "secret move",
+        "team choose": "team resolve",
+        "prove": "audit prove",
     }
 )
 
-NAMES: Final = tuple(name for group in GROUPS.values() for name in group)
-
-# other programs start these, people seldom do; the manual has them, the overview does not
-HIDDEN: Final = frozenset({"helper"})
-
-# Former names of commands, each with what to use now: they are accepted with a warning, and no list, help or page shows
-# them.  Like every command they have a module, which leaves the work to the command that took over.
-FORMER: Final = MappingProxyType(
+# Spellings that people know from other tools.
+ALIASES: Final = MappingProxyType(
     {
-        "vault history": "history --store vault",
+        **{f"secret {name}": name for name in ("set", "get", "list", "delete")},
+        **dict.fromkeys(("ls", "secret ls"), "list"),
+        **dict.fromkeys(("rm", "remove", "secret rm", "secret remove"), "delete"),
+        **dict.fromkeys(("mv", "secret mv", "secret rename"), "rename"),
+        **dict.fromkeys(("cp", "secret cp"), "copy"),
+        "exec": "run",
+        "env": "export",
     }
 )
 
-# The folder of each command's capability: `FOLDER/commands/NAME.py`.  A family's first word stands for its commands.
-_FOLDERS: Final = MappingProxyType(
-    {
-        "cli.secrets": (
-            "set",
-            "get",
-            "edit",
-            "find",
-            "copy",
-            "rename",
-            "otp",
-            "list",
-            "delete",
-            "purge",
-            "store-token",
-            "get-token",
-            "store-db",
-            "get-db",
-            "generate-jwt",
-        ),
-        "cli.protect": ("protect",),
-        "cli.history": ("history", "diff", "restore"),
-        "addons.diagnostics": ("status", "doctor", "checkup"),
-        "migration": ("import", "migrate", "adopt", "init", "setup", "check"),
-        "addons.rotation": ("rotate", "revoke"),
-        "cli.project": ("add", "explain", "allow", "deny", "schema"),
-        "running": ("run", "export", "env-file", "inject", "hook"),
-        "addons.integrations": ("integrate", "helper"),
-        "addons.scan": ("scan", "prove"),
-        "addons.demo": ("demo",),
-        "addons.ui": ("ui",),
-        "addons.bench": ("bench",),
-        "addons.broker": ("rule", "mcp"),
-        "addons.leases": ("lease",),
-        "addons.sync": ("sync",),
-        "addons.forwarding": ("ssh", "forward"),
-        "cli.audit": ("audit",),
-        "cli.team": ("team",),
-        "cli.vault": ("vault",),
-        "addons.backup": ("vault backup", "vault restore"),
-    }
+# Every accepted spelling, with the command that it runs.
+SPELLINGS: Final = MappingProxyType(
+    {**{name: name for name in _FOLDER_OF}, **{grouped: name for name, grouped in GROUPED.items()}, **ALIASES}
 )
 
-# the first words of commands that have two, and what these are about
-FAMILIES: Final = MappingProxyType(
-    {
-        "rule": "choose which requests get secrets under `fw run --broker`",
-        "lease": "short-lived credentials created for one command",
-        "vault": "manage the encrypted vault; back up and restore secrets",
-        "team": "share secrets through an encrypted file in git",
-        "sync": "sync secrets with another store",
-        "audit": "log who reads and changes secrets",
-    }
-)
+# The words that need a subcommand, such as `store`, `store lease` and `vault`.
+GROUPS: Final = frozenset(spelling.rpartition(" ")[0] for spelling in SPELLINGS if " " in spelling)
 
 
 def load(name: str) -> CommandModule:
-    """The command of that name: ``vault init`` is ``cli/vault/commands/init.py``."""
+    """Import the command with this name, in any spelling."""
     return cast("CommandModule", import_module(find_module_name(name)))
 
 
 def find_module_name(name: str) -> str:
-    """The full name of a command's module."""
-    family, _, subcommand = name.partition(" ")
-    for word in (name, family):
-        for folder, words in _FOLDERS.items():
-            if word in words:
-                return f"factorywager.{folder}.commands.{(subcommand or family).replace('-', '_')}"
-    return f"factorywager.cli.commands.{name.replace('-', '_').replace(' ', '_')}"
+    """Return the full name of a command's module: ``vault init`` is ``cli/vault/commands/init.py``."""
+    name = SPELLINGS[name]
+    module = _MODULE_NAMES.get(name) or name.rpartition(" ")[2].replace("-", "_")
+    return f"factorywager.{_FOLDER_OF[name]}.commands.{module}"
+
+
+def get_display_name(name: str) -> str:
+    """Return the name that help and messages use for a command."""
+    return GROUPED.get(name, name)

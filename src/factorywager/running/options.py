@@ -22,15 +22,11 @@ class Options(ScopedOptions):
     )
     mask_report: bool = flag("--mask-report", help="on exit, report which secrets were masked, where, and how often")
     watch: bool = flag("--watch", help="restart the command when its variables change")
-    broker: bool = flag(
-        "--broker", help="pass placeholders instead of secrets; a proxy inserts the real values into allowed requests"
-    )
+    broker: bool = flag("--broker", help="pass placeholders instead of secrets, as `fw agent run` does")
     give: tuple[str, ...] = repeated(
         "--give", "NAME", "with --broker or --sandbox: pass the real value of this variable (repeatable)"
     )
-    contain: bool = flag(
-        "--contain", help="with --broker: sandbox the command (project files only, network only through the broker)"
-    )
+    contain: bool = flag("--contain", help="with --broker: the same as `fw agent run --sandbox`")
     sandbox: bool = flag(
         "--sandbox", help="sandbox a package install (project files and the public network only, no secrets)"
     )

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from factorywager import __version__
+from factorywager.cli.command_tree import DESCRIPTIONS, SECTIONS, UTILITIES, VISIBLE, format_example
 from factorywager.cli.options import CommonOptions, OptionField
 from factorywager.cli.registry import GROUPS, load
 
@@ -75,6 +76,7 @@ def _command(name: str) -> str:
     arguments = [field for field in own if not field.flags]
     description = _paragraphs(command.__doc__ or "")
     parts = [f".SS {escaped(f'fw {name}')}\n", _synopsis(name, arguments), ".PP\n", description]
+    parts += [".PP\n", escaped(f"Example: `{format_example(name)}`"), "\n"]
     return "".join([*parts, *map(_field, arguments), *(_field(field) for field in own if field.flags)])
 
 
@@ -82,15 +84,15 @@ def _page() -> str:
     parts = [_head(), ".SH SYNOPSIS\n"]
     parts += [f".B fw\n.I COMMAND\n.RI [ OPTIONS ]\n.br\n.B {_PROGRAM}\n.I COMMAND\n.RI [ OPTIONS ]\n"]
     parts += [".SH DESCRIPTION\n", _paragraphs(_DESCRIPTION), ".SH COMMANDS\n"]
-    for title, group in GROUPS.items():
+    for title, names in {**SECTIONS, "Utilities": UTILITIES}.items():
         parts += [f".SS {escaped(title)}\n"]
-        parts += [_item(f"\\fB{escaped(name)}\\fP", escaped(summary)) for name, summary in group.items()]
+        parts += [_item(f"\\fB{escaped(name)}\\fP", escaped(DESCRIPTIONS[name].summary)) for name in names]
     parts += [
         ".SH OPTIONS\n",
         "These options can go before or after the command name.\n",
         *map(_field, CommonOptions.FIELDS),
     ]
-    parts += [".SH COMMAND REFERENCE\n", *(_command(name) for group in GROUPS.values() for name in group)]
+    parts += [".SH COMMAND REFERENCE\n", *(_command(name) for name in VISIBLE if name not in GROUPS)]
     parts += [".SH EXIT STATUS\n", *(_item(status, text) for status, text in _statuses())]
     parts += [".SH ENVIRONMENT\n", *(_item(names, text) for names, text in _variables())]
     return "".join(parts)

@@ -16,9 +16,9 @@ from typing import Any, Final
 
 from jsonschema import Draft202012Validator, FormatChecker
 
-from factorywager.cli import options
+from factorywager.cli import command_tree, options
 from factorywager.cli.options import CommonOptions, OptionField
-from factorywager.cli.registry import GROUPS, NAMES, load
+from factorywager.cli.registry import GROUPS, SPELLINGS, load
 from factorywager.cli.schemas import build_documents_schema
 
 PATH: Final = Path(__file__).parents[3] / "docs/reference/cli.md"
@@ -28,12 +28,12 @@ PAGE: Final = PATH.read_text()
 _WIDTH: Final = 120
 _FEW: Final = 3  # options that two commands have in common, and the page explains twice
 _MARK: Final = "<!--notes-->\n"
-_TABLE: Final = re.compile(r"(<!-- (common|shared) -->\n).*?(<!-- end -->\n)", re.S)
+_TABLE: Final = re.compile(r"(<!-- (common|shared|aliases) -->\n).*?(<!-- end -->\n)", re.S)
 _COLUMNS: Final = re.compile(r"^(\S.*?)   +(\S.*)$", re.M)
 _SECTION: Final = re.compile(r"^### `([a-z -]+)`\n(.*?)(?=^##|\Z)", re.M | re.S)
 _GROUP: Final = re.compile(r"^## ([^\n]+)\n(.*?)(?=^##|\Z)", re.M | re.S)
 
-# "### `vault init`" up to the next heading
+# "### `store init`" up to the next heading
 SECTIONS: Final = dict(_SECTION.findall(PAGE))
 
 # Options that several commands take: every command, and those that inherit them.
@@ -51,6 +51,22 @@ SHARED: Final = tuple(
 ENTRY: Final = "name of the secret"  # what most commands call NAME
 
 
+def _group_commands() -> dict[str, list[str]]:
+    """The page's headings, each with the display names of its commands."""
+    headings = {title: list(names) for title, names in command_tree.SECTIONS.items()}
+    more = headings.pop("More")
+    for group in (name for name in more if name in GROUPS):
+        members = [name for name in command_tree.VISIBLE if name.startswith(f"{group} ") and name not in GROUPS]
+        headings[f"{group.capitalize()} commands"] = members
+    headings["Other commands"] = [*(name for name in more if name not in GROUPS), *command_tree.UTILITIES, "helper"]
+    headings["Commands of the Bun.secrets guide"] = ["store-token", "get-token", "store-db", "get-db", "generate-jwt"]
+    return headings
+
+
+_HEADINGS: Final = _group_commands()
+DOCUMENTED: Final = tuple(name for names in _HEADINGS.values() for name in names)
+
+
 def generated(page: str) -> str:
     """The page as the code has it, with the notes that are there.
 
@@ -58,12 +74,12 @@ def generated(page: str) -> str:
         LookupError: there are notes on a command or a group that does not exist any more.
     """
     head, commands, rest = page.partition("<!--commands-->\n")
-    tables = {"common": _table(_COMMON), "shared": _table(SHARED)}
+    tables = {"common": _table(_COMMON), "shared": _table(SHARED), "aliases": _list_aliases()}
     head = _TABLE.sub(lambda found: found[1] + tables[found[2]] + found[3], head)
     notes = {title: text.strip("\n") for title, text in _GROUP.findall(rest)}
     notes |= {name: text.rpartition(_MARK)[2].strip("\n") for name, text in _SECTION.findall(rest)}
     parts = [head + commands]
-    for title, group in GROUPS.items():
+    for title, group in _HEADINGS.items():
         parts.append(f"## {title}\n{_spaced(notes.pop(title, ''))}")
         for name in group:
             parts.append(f"### `{name}`\n\n{_section(name)}\n{_MARK}{_spaced(notes.pop(name, ''))}")
@@ -86,6 +102,16 @@ def problems(name: str, document: Any) -> list[str]:
 def schema_file() -> str:
     """What `factorywager schema --documents` prints."""
     return json.dumps(build_documents_schema(), indent=2) + "\n"
+
+
+def _list_aliases() -> str:
+    rows = ["| Command | Also accepted |", "|---|---|"]
+    for name in DOCUMENTED:
+        if others := [
+            f"`{each}`" for each, command in SPELLINGS.items() if command == SPELLINGS[name] and each != name
+        ]:
+            rows.append(f"| `{name}` | {', '.join(others)} |")
+    return "\n".join([*rows, ""])
 
 
 def _spaced(notes: str) -> str:
@@ -126,7 +152,7 @@ def _rows_of(name: str, fields: Sequence[OptionField]) -> Iterator[str]:
     """A table of the command's own options, and a line for those that are explained elsewhere on the page."""
     shared = [field for field in fields if field in SHARED]
     own = [field for field in fields if field not in SHARED]
-    before = next((each for each in NAMES if sum(field in _fields(each) for field in own) > _FEW), name)
+    before = next((each for each in DOCUMENTED if sum(field in _fields(each) for field in own) > _FEW), name)
     same = [field for field in own if before != name and field in _fields(before)]
     if rows := [field for field in own if field not in same and field.help != ENTRY]:
         yield _table(rows)

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.registry import HIDDEN, NAMES
+from factorywager.cli.command_tree import SECTIONS
+from factorywager.cli.registry import NAMES
 from harness.platforms.wine import Done, Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly
@@ -45,7 +46,7 @@ def _in_one_process(wine: Wine, *lines: list[str], env: Mapping[str, str] | None
 def test_every_command_explains_itself(wine: Wine) -> None:
     listed = wine.factorywager("help", "--all")
     assert listed.status == 0, listed
-    first = {name.split()[0] for name in set(NAMES) - HIDDEN}
+    first = [name for names in SECTIONS.values() for name in names]
     assert [name for name in first if f"\n  {name} " not in listed.out.decode().replace("\r", "")] == []
     assert set(_in_one_process(wine, *[[*name.split(), "--help"] for name in NAMES])) == {0}
 

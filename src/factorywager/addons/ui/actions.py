@@ -110,9 +110,9 @@ def find_suggested_command(text: str) -> str | None:
     return None if found is None else found[1]
 
 
-def is_interactive(words: str) -> bool:
+def is_interactive(command: str) -> bool:
     """Whether a command asks its questions at a terminal."""
-    return words.startswith(_INTERACTIVE_COMMANDS)
+    return command in _INTERACTIVE_COMMANDS
 
 
 def _suggest_rule_command(selection: ActionContext) -> str | None:
@@ -120,7 +120,7 @@ def _suggest_rule_command(selection: ActionContext) -> str | None:
         if item.ref == selection.ref and item.why is AttentionReason.REFUSED:
             return split_fix(item)[1]
     variable = selection.overview.variables.get(selection.ref or Ref("", ""))
-    return None if variable is None else f"rule add {variable}"
+    return None if variable is None else f"agent rule add {variable}"
 
 
 # No key here moves in k9s, lazygit or vim's lists (h, j, k, l, g, G, n, N), or answers a question (y, n, o).
@@ -134,8 +134,8 @@ ACTIONS: Final = (
     KeyAction("r", "rotate", "rotate the secret", lambda on: on.format_entry_command("rotate")),
     KeyAction("d", "delete", "delete the secret", lambda on: on.format_entry_command("delete")),
     KeyAction("+", "add", "add a secret", lambda on: on.format_command("set"), "completed", False),
-    KeyAction("m", "rename", "rename the secret", lambda on: on.format_entry_command("rename"), "completed"),
-    KeyAction("z", "restore", "restore the previous version", lambda on: on.format_entry_command("restore")),
+    KeyAction("m", "rename", "rename the secret", lambda on: on.format_entry_command("secret move"), "completed"),
+    KeyAction("z", "restore", "restore the previous version", lambda on: on.format_entry_command("secret restore")),
     KeyAction(
         "R", "random", "replace the value with a random one", lambda on: on.format_entry_command("set", "--generate")
     ),

@@ -119,7 +119,7 @@ class CommandRunnerApp(App[None]):
             self._wants_value = True
             hint = "Type or paste the value (hidden) and press Enter, or Esc to cancel"
             self.query_one(CommandPanel).ask(words, hint, hidden=True)
-        elif is_interactive(words) or prints_values(*found):
+        elif is_interactive(found[0]) or prints_values(*found):
             self.run_in_terminal(words)
         else:
             self.start(words)
@@ -263,12 +263,12 @@ def parse_command(words: str) -> tuple[str, CommonOptions]:
     if line.command not in NAMES:
         raise ArgumentValueError("unknown command")
     try:
-        options = parse_options(load(line.command).Options, line.arguments, f"fw {line.command}")
+        options = parse_options(load(line.command).Options, line.arguments, f"fw {line.typed}")
     except HelpRequested:
-        raise ArgumentValueError(f"run `fw {line.command} --help` in a terminal to see the help") from None
+        raise ArgumentValueError(f"run `fw {line.typed} --help` in a terminal to see the help") from None
     if line.command == "set" and not getattr(options, "generates", False) and getattr(options, "value", None):
         raise ArgumentValueError("do not type the value here; a hidden prompt will ask for it")
-    return line.command, options
+    return options.get_equivalent_command() or line.command, options
 
 
 def prints_values(command: str, options: CommonOptions) -> bool:

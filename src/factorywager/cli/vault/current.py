@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...errors import ArgumentValueError
+
 if TYPE_CHECKING:
     from ...operations import Operations
     from ...stores.vault.store import VaultStore
@@ -21,6 +23,27 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
         from .passphrases import make_passphrase_reader
 
         make_passphrase_reader(session, file)().wipe()  # warns if it is weak
+
+
+def check_store_is_vault(session: Session) -> None:
+    """Tell the user of `fw store lock` and its siblings that they act on the vault, if their store is another one.
+
+    Raises:
+        ArgumentValueError: the store has no such action, and there is no vault that could be meant instead.
+    """
+    action = session.command.removeprefix("vault ")
+    if action in ("init", "backup", "restore") or (store := session.store) == "vault":
+        return
+    from ...stores.vault.home import VaultDirectory
+
+    has_vault = VaultDirectory(settings=session.settings).identity() is not None
+    if session.options.store is None and (has_vault or action in ("status", "repair")):
+        session.output.note(f"Your store is {store}, but `fw store {action}` applies only to the vault.")
+        return
+    raise ArgumentValueError(
+        f"the {store} store has no `{action}` action; only the vault has one",
+        hint="manage this store with its own tools; run `fw doctor` to check that fw can reach it",
+    )
 
 
 def operations(session: Session) -> Operations:

@@ -12,9 +12,7 @@ With `--secrets`, the shell formats set what `fw run` would, so they skip variab
 `--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
 `--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
 
-`--all` exports the whole store and this project's secrets to another password manager. `--format bitwarden`,
-`1password` and `keepass` write a file to import there, and `--format pass` inserts the secrets using `pass`. If some
-secrets cannot be exported, they are listed and the exit status is 22.
+To move all your secrets to another password manager, use `fw store export`.
 """
 
 from __future__ import annotations
@@ -64,7 +62,7 @@ class Options(ScopedOptions):
     unset: bool = flag("--unset", help="print the commands that remove the variables")
     only: tuple[str, ...] = repeated("--only", "NAME", "include only this variable (repeatable)")
     besides: tuple[str, ...] = repeated("--except", "NAME", "exclude this variable (repeatable)")
-    all: bool = flag("--all", help="export the whole store to another password manager")
+    all: bool = flag("--all", help="the same as `fw store export`")
     output: str | None = option(
         "--output", "FILE", "write to this file, with mode 0600", short="-o", read=parse_output_path
     )
@@ -77,7 +75,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         return export_all(session, options)
     if options.format not in _PROJECT_FORMATS:
         raise ArgumentValueError(
-            f"--format {options.format} requires --all", hint="add --all to export the whole store"
+            f"--format {options.format} is for the whole store", hint=f"run `fw store export --format {options.format}`"
         )
     if options.output is not None and options.json:
         raise ArgumentValueError("--output cannot be used with --json", hint="use --format json")

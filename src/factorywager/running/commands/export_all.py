@@ -49,7 +49,7 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     """
     if options.format not in MANAGER_FORMATS:
         raise ArgumentValueError(
-            "--all requires a password manager's format", hint=f"add --format with one of: {', '.join(MANAGER_FORMATS)}"
+            "specify the password manager to export to", hint=f"add --format with one of: {', '.join(MANAGER_FORMATS)}"
         )
     if options.format not in MANAGERS:
         if options.output is not None:

@@ -11,8 +11,7 @@ override them. With `--only NAME`, the variable is always set directly.
 With `--no-project`, the command gets only the references in the `--only` variables, and with `--resolve-args` those in
 its arguments. `fw import` uses this for MCP servers.
 
-With `--broker`, the command gets placeholders instead of secrets, and a local proxy inserts the real values into the
-requests you allow with `fw rule add`. Add `--contain` to run the command in a sandbox (Linux only).
+To start a coding agent, use `fw agent run`, which passes placeholders instead of secrets.
 
 With `--sandbox`, a package manager and its install scripts see only the project and the public network, and get no
 secrets: `fw run --sandbox -- npm install`. It needs no manifest (Linux only).

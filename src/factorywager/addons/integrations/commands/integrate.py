@@ -5,8 +5,7 @@ If the tool then fails to retrieve any of them, nothing is changed. Use PLACE to
 profiles. Run the command again to move credentials that the tool has written since. `--undo` removes the setup and
 writes the stored credentials back, wherever the tool has none of its own.
 
-For the coding agents claude, codex, cursor, gemini and opencode, this adds the `fw mcp` server to the current project.
-The agent can then use the project's secrets without seeing them.
+For a coding agent, use `fw agent install`.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ if TYPE_CHECKING:
 
 
 class Options(DryRunOptions):
-    tool: str | None = optional("TOOL", f"tool to configure: {', '.join((*INTEGRATION_TOOLS, *AGENTS))}")
+    tool: str | None = optional("TOOL", f"tool to configure: {', '.join(INTEGRATION_TOOLS)}")
     places: tuple[str, ...] = remaining("PLACE", "host, URL or profile to set up")
     undo: bool = flag("--undo", help="remove the setup, and write the credentials back")
     list: bool = flag("--list", help="list the tools and whether each uses the store")

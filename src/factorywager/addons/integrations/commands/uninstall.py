@@ -1,0 +1,20 @@
+"""Remove the FactoryWager MCP server from a coding agent's settings in this project."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.results import Result
+from ....cli.session import Session
+from . import install
+
+if TYPE_CHECKING:
+    from .documents import Integrable, Integrated
+
+
+class Options(install.Options):
+    undo = True
+
+
+def run(session: Session, options: Options) -> Result[Integrated | list[Integrable]]:
+    return install.run(session, options)

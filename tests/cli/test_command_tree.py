@@ -1,0 +1,124 @@
+"""Every spelling of a command does the same, and the guards hold for each."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+
+import pytest
+
+from factorywager.cli.command_tree import DESCRIPTIONS
+from factorywager.cli.reader import split_command_line
+from factorywager.cli.registry import GROUPED, GROUPS, NAMES, SPELLINGS, get_display_name
+from factorywager.model.settings import BROKER_ENV
+from harness.command_line import CommandLine
+from harness.team import pair
+
+_SEAL = re.compile(rb'"seal": ".*"')  # random until the first sync has created its key
+
+
+def test_every_command_and_visible_group_is_described() -> None:
+    assert set(DESCRIPTIONS) - GROUPS == set(map(get_display_name, NAMES))
+    assert GROUPS - set(DESCRIPTIONS) == {"vault", "sync", "lease", "rule"}
+    assert GROUPS.isdisjoint(SPELLINGS)
+
+
+def test_common_options_may_stand_between_the_words_of_a_name() -> None:
+    line = split_command_line(["--json", "store", "--store", "vault", "lease", "revoke", "x"])
+    assert (line.command, line.typed, line.arguments) == (
+        "lease revoke",
+        "store lease revoke",
+        ["--json", "--store", "vault", "x"],
+    )
+
+
+@pytest.mark.parametrize(("old", "new"), GROUPED.items())
+def test_both_names_have_one_help(old: str, new: str, command: CommandLine) -> None:
+    first, second = (command(*name.split(), "--help") for name in (old, new))
+    assert (first.status, first.err, second.status, second.err) == (0, "", 0, "")
+    assert first.out.partition(b"\n\n")[2] == second.out.partition(b"\n\n")[2]
+
+
+def test_the_words_of_the_shell_work(command: CommandLine) -> None:
+    assert command("secret", "set", "a", stdin=b"example").status == 0
+    assert [command(*line.split()).status for line in ("cp a b", "mv b c", "rm a")] == [0, 0, 0]
+    assert command("ls", "--names").out == b"c\n"
+    assert command("secret", "get", "c").out == b"example\n"
+    assert split_command_line(["exec", "--", "true"]).command == "run"
+    assert split_command_line(["env"]).command == "export"
+
+
+@pytest.mark.parametrize(
+    "line", ["secret get a", "env --secrets", "store export --format keepass", "project allow", "secret edit a"]
+)
+def test_the_broker_s_guard_knows_every_spelling(line: str, command: CommandLine) -> None:
+    command("set", "a", stdin=b"example")
+    done = command(*line.split(), env={BROKER_ENV: "1"})
+    assert (done.out, "is disabled under" in done.err) == (b"", True)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("sync status", "store sync --status"),
+        ("sync plan --check", "store sync --check"),
+        ("sync undo", "store sync --undo"),
+    ],
+)
+def test_store_sync_has_the_sync_commands(old: str, new: str, command: CommandLine) -> None:
+    pair(command)
+    command("allow")
+    command("set", "x", "--service", "p", stdin=b"example")
+    first, second = (command(*line.split(), "--json") for line in (old, new))
+    assert (first.status, _SEAL.sub(b"", first.out)) == (second.status, _SEAL.sub(b"", second.out))
+    assert [each["name"] for each in json.loads(command("store", "sync", "--json").out)["changes"]] == ["x"]
+    assert command("store", "sync", "--check").status == 0
+    assert json.loads(command("store", "sync", "--undo", "--json").out)["restored"] == ["x"]
+
+
+@pytest.mark.parametrize(
+    "options", ["--status --undo", "--watch --prune", "--watch --dry-run", "--push", "--check --yes"]
+)
+def test_store_sync_rejects_options_of_another_mode(options: str, command: CommandLine) -> None:
+    pair(command)
+    done = command("store", "sync", *options.split())
+    assert (done.status, options.split(maxsplit=1)[0] in done.err) == (2, True)
+
+
+@pytest.mark.parametrize("action", ["lock", "unlock", "rekey"])
+def test_a_store_without_the_action_says_so(action: str, command: CommandLine) -> None:
+    done = command("store", action, env={"FACTORYWAGER_STORE": "memory"})
+    assert (done.status, f"the memory store has no `{action}` action" in done.err) == (2, True)
+
+
+def test_only_the_new_name_says_that_it_means_the_vault(command: CommandLine) -> None:
+    command("store", "init")
+    old, new = (
+        command(group, "status", "--json", env={"FACTORYWAGER_STORE": "memory"}) for group in ("vault", "store")
+    )
+    assert (old.status, old.out, old.err) == (new.status, new.out, "")
+    assert "applies only to the vault" in new.err
+
+
+@pytest.mark.long
+def test_agent_uninstall_undoes_agent_install(command: CommandLine) -> None:
+    command("project", "init")
+    command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), os.defpath])
+    settings = command.directory / ".mcp.json"
+    assert command("agent", "install", "claude").status == 0
+    assert json.loads(settings.read_text())["mcpServers"]["factorywager"]["args"] == ["mcp"]
+    assert command("agent", "uninstall", "claude").status == 0
+    assert not settings.exists()
+    assert command("agent", "install", "git").status == 2
+
+
+@pytest.mark.long
+def test_agent_run_passes_a_placeholder(command: CommandLine) -> None:
+    manifest = '[project]\nname = "p"\n[secrets.API_TOKEN]\nrequests = ["api.example.com"]\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    command("set", "API_TOKEN", stdin=b"example-value-4711")
+    command("allow")
+    done = command("agent", "run", "--", "printenv", "API_TOKEN")
+    assert (done.status, bool(done.out.strip()), b"example-value" in done.out) == (0, True, False), done.err

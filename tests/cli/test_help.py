@@ -1,0 +1,87 @@
+"""What `fw help` and `--help` print."""
+
+from __future__ import annotations
+
+import re
+import shlex
+
+import pytest
+
+from factorywager.cli.command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, VISIBLE, format_example
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import GROUPS, SPELLINGS, load
+from harness.command_line import CommandLine
+
+COMMANDS = [name for name in DESCRIPTIONS if name not in GROUPS]
+
+
+@pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
+def test_help_of_every_command_fits(columns: int, monkeypatch: pytest.MonkeyPatch, capfd) -> None:
+    from factorywager.cli.main import main
+
+    monkeypatch.setenv("COLUMNS", str(columns))
+    for name in ("", "--all", *DESCRIPTIONS):
+        assert main(["help", *name.split()]) == main([*name.split(), "--help"]) == 0
+    lines = [line.strip() for line in capfd.readouterr().out.splitlines() if len(line) > columns]
+    assert [line for line in lines if " " in line] == []  # one word is left to the terminal, to be copied whole
+
+
+def test_help_knows_the_width_of_its_terminal(command: CommandLine) -> None:
+    for columns in (40, 200):
+        done = command("help", "migrate", env={"COLUMNS": str(columns)})
+        assert (done.status, done.err) == (0, "")
+        assert columns // 2 < max(map(len, done.out.decode().splitlines())) <= columns
+
+
+def test_the_program_alone_lists_the_tree_and_ends_with_the_first_steps(command: CommandLine) -> None:
+    command.env["COLUMNS"] = "80"
+    alone = command()
+    assert (alone.status, alone.out) == (2, b"")
+    assert alone.err == command("--help").out.decode() == command("help").out.decode()
+    listed = re.findall(r"^  (\S+)  ", alone.err, re.M)
+    assert listed == [name for names in SECTIONS.values() for name in names]
+    assert len(listed) <= 24
+    for files in ((), (".env",), (".env", "factorywager.toml")):
+        for name in files:
+            (command.directory / name).touch()
+        first, second = command("help").out.decode().splitlines()[-2:]
+        assert first.startswith("  fw setup " if "factorywager.toml" in files else "  fw import ")
+        assert second.startswith("  fw run -- ")
+
+
+def test_all_lists_the_visible_commands_and_no_others(command: CommandLine) -> None:
+    text = command("help", "--all").out.decode()
+    assert text == command("--help", "--all").out.decode()
+    listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", text, re.M))
+    assert listed == {name for name in VISIBLE if name in TOP_LEVEL or name not in GROUPS} - set(UTILITIES)
+
+
+@pytest.mark.parametrize("name", sorted(GROUPS))
+def test_a_group_alone_prints_its_commands(name: str, command: CommandLine) -> None:
+    alone = command(*name.split())
+    assert (alone.status, alone.out) == (2, b"")
+    assert alone.err == command("help", *name.split()).out.decode() == command(*name.split(), "--help").out.decode()
+    listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", alone.err, re.M))
+    assert listed
+    assert listed <= set(VISIBLE)
+
+
+def test_the_option_is_short_and_the_command_has_the_details(command: CommandLine) -> None:
+    short, full = (command(*words).out.decode() for words in (("run", "--help"), ("help", "run")))
+    for text in ("Run a command with", "fw run -- npm start", "--only NAME"):
+        assert (text in short, text in full) == (True, True)
+    for text in ("--no-input", "replaces itself"):
+        assert (text in short, text in " ".join(full.split())) == (False, True)
+    assert short.splitlines()[-1].startswith("Run `fw help run` for details and common options")
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_each_example_is_a_valid_command_line(name: str) -> None:
+    line = split_command_line(shlex.split(format_example(name))[1:])
+    assert line.command == SPELLINGS[name]
+    parse_options(load(name).Options, line.arguments, "fw")
+
+
+def test_help_for_a_mistyped_command_suggests_the_new_name(command: CommandLine) -> None:
+    done = command("help", "mirgate")
+    assert (done.status, "did you mean `fw help secret migrate`?" in done.err) == (2, True)
