@@ -72,7 +72,7 @@ _OTHER_STORES = (
 
 _BROKER = (
     Goal(
-        "fw run --broker, until the program starts",
+        "fw agent run, until the program starts",
         "fw run",
         "library.brokered_start",
         "library.unbrokered_start",
@@ -80,7 +80,7 @@ _BROKER = (
         "over",
     ),
     Goal(
-        "fw run --broker, a request",
+        "fw agent run, a request",
         "without a broker",
         "library.brokered_request",
         "none.brokered_request",
@@ -88,9 +88,9 @@ _BROKER = (
         "over",
     ),
     Goal("fw run --sandbox, npm install", "npm install", "library.sandboxed_install", "none.install", 500e6, "over"),
-    Goal("fw run --broker, 64 MB sent", "90 MB a second", "library.brokered_sent", None, 64 / 90 * 1e9, "ns"),
-    Goal("fw run --broker, 64 MB received", "90 MB a second", "library.brokered_received", None, 64 / 90 * 1e9, "ns"),
-    Goal("fw run --broker, the broker's peak memory", "", "library.brokered_memory", None, 40 * 2**20, "ns"),
+    Goal("fw agent run, 64 MB sent", "90 MB a second", "library.brokered_sent", None, 64 / 90 * 1e9, "ns"),
+    Goal("fw agent run, 64 MB received", "90 MB a second", "library.brokered_received", None, 64 / 90 * 1e9, "ns"),
+    Goal("fw agent run, the broker's peak memory", "", "library.brokered_memory", None, 40 * 2**20, "ns"),
 )
 
 GOALS = (*_READY, *_COMMANDS, *_LIBRARY, *_BROKER, *_OTHER_STORES, *scaling.GOALS)

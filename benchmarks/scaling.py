@@ -24,7 +24,7 @@ _VALUES: Final = (400, 1600)
 GOALS: Final = tuple(
     Goal(f"{what}, {large:,}", f"{small:,}", f"library.{key}_{large}", f"library.{key}_{small}", large / small)
     for key, what, (small, large) in (
-        ("team_sync", "first fw sync apply to a team file", _SECRETS),
+        ("team_sync", "first fw store sync to a team file", _SECRETS),
         ("compose", "fw check with chained compose values", _VALUES),
     )
 )

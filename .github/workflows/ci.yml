@@ -121,7 +121,7 @@ jobs:
           status=0
           FACTORYWAGER_INTERACTIVE=0 "$RUNNER_TEMP/second/bin/fw" run -- npm start || status=$?
           test "$status" = 8
-          fw vault init --mode sealed --move-projects --yes
+          fw store init --mode sealed --move-projects --yes
           fw run -- npm start
           status=0
           "$RUNNER_TEMP/second/bin/fw" run --timeout 5 -- npm start || status=$?

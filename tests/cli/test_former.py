@@ -23,7 +23,7 @@ def test_vault_history_and_restore_are_about_the_vault(changed: CommandLine) -> 
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
     listed = changed("vault", "history", "token", "--json", env=elsewhere)
     assert [(each["version"], each["current"]) for each in json.loads(listed.out)] == [(1, False), (2, True)]
-    assert listed.err == ("warning: `fw vault history` is deprecated; use `fw history --store vault`\n")
+    assert listed.err == ("warning: `fw vault history` is deprecated; use `fw secret history --store vault`\n")
     restored = changed("--quiet", "vault", "restore", "token", "1", "--json", env=elsewhere)
     assert (restored.status, restored.err) == (0, "")
     wanted = {"service": "com.factorywager.cli", "name": "token", "store": "vault", "restored": 1}

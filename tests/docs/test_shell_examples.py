@@ -43,7 +43,7 @@ _FOUND: Final = 20  # a copy was found: the .env file is one
 _STATUSES: Final = {
     "fw scan": {0, _FOUND},
     "fw scan ~ /etc": {0, _FOUND},
-    "fw prove ~/project --html > report.html": {_FOUND},
+    "fw audit prove ~/project --html > report.html": {_FOUND},
     "fw setup": {8},  # nobody is there to be asked
     "fw check --code": {3},  # values are missing
 }
@@ -53,7 +53,7 @@ _UNTYPED: Final = {
     "fw get smtp-password --copy": "needs a desktop; tests/cli/secrets has some",
     "git -c credential.helper=osxkeychain push": "needs macOS and a remote",
     "fw import secrets.enc.yaml": "needs a sops file and its key; tests/migration/test_sops.py has both",
-    "fw migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
+    "fw secret migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
     "aws iam put-role-policy": "needs an account at AWS",
     "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/platforms/places runs it against a mock",
     "docker run -it --init -v fw-data": "the same",
@@ -65,16 +65,16 @@ _UNTYPED: Final = {
     "gh secret set FW_TEAM_KEY": "the same",
     "rm ~/ci-key": "the same",
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
-    "fw vault backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
-    "fw vault restore backup.age --key yubikey": "the same",
+    "fw store backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
+    "fw store restore backup.age --key yubikey": "the same",
     "fw protect ": "needs a person; tests/middleware/protection/test_command.py types",
     "jq -r '.ways[]": "needs a protected secret; tests/middleware/protection/test_command.py has one",
     "cut -d: -f3 value.txt": "the same",
     "age -d -i sheet.key": "the same",
-    "fw ssh ": "needs a server; tests/addons/forwarding starts one",
-    "fw forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
-    "fw edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
-    "fw otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
+    "fw project ssh ": "needs a server; tests/addons/forwarding starts one",
+    "fw project forward ": "needs a Docker engine; tests/addons/forwarding uses bubblewrap instead",
+    "fw secret edit smtp-password": "needs a person; tests/cli/secrets/test_edit.py types",
+    "fw secret otp github": "needs an account; tests/cli/secrets/test_one_time.py has one",
     "python3 -m venv .venv && .venv/bin/pip install -q . && .venv/bin/fw --store vault demo": "installs from "
     "an index; test_package.py installs the wheel, and tests/addons/demo runs the demo",
     "python3 -m venv .venv && .venv/bin/pip install -q -e '.[test-quick]'": "this is that run",

@@ -169,7 +169,7 @@ class Agent:
         """Have the agent carry out the steps, and return their results as the model saw them.
 
         Args:
-            prefix: the words before the agent's command, such as ``fw run --broker --``.
+            prefix: the words before the agent's command, such as ``fw agent run --``.
         """
         model = self._machine.model
         model.steps, model.results = steps, []

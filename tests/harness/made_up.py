@@ -56,7 +56,7 @@ def overview(**parts: Any) -> Overview:
         },
         "leaked": {token: "leaked on 2026-11-29 (notes.md:3); run `fw rotate GITHUB_TOKEN --leaked` to replace it"},
         "refused": [
-            (payment, f"{request} was blocked twice; run `fw rule add PAYMENT_KEY '{request}'` to allow it"),
+            (payment, f"{request} was blocked twice; run `fw agent rule add PAYMENT_KEY '{request}'` to allow it"),
         ],
         "usage": usage,
         "unused": {search: "not read since 2026-09-01"},

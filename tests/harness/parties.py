@@ -81,7 +81,7 @@ class Library:
 
 
 class Adoption:
-    """This library, reading other writers' forms: what `factorywager adopt` takes over."""
+    """This library, reading other writers' forms: what `factorywager secret adopt` takes over."""
 
     name = ADOPT
 
@@ -172,7 +172,7 @@ class PeerParty:
 
 
 def on_bus(bus: Bus, *, interactive: bool = False) -> list[Party]:
-    """Everyone who can be had for the Secret Service; ``factorywager adopt`` comes last and only reads."""
+    """Everyone who can be had for the Secret Service; ``factorywager secret adopt`` comes last and only reads."""
     return [
         Library("blocking", interactive=interactive),
         Library("asyncio", interactive=interactive),

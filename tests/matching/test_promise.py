@@ -29,7 +29,7 @@ KINDS: Final = {
     "css": "with CSS escapes",
     "quoted-printable": "quoted-printable, as used in email",
     "doubled-quotes": "with quotes, `$`, `%` or braces doubled, as in SQL, CSV, YAML, Compose, systemd and Terraform",
-    "hex": "as hex digits, with or without separators. `fw scan` and `fw prove` also read hex dumps with offsets",
+    "hex": "as hex digits, with or without separators. `fw scan` and `fw audit prove` also read hex dumps with offsets",
     "decimal": "as an array of byte values, as printed by Node, Python, Java, Go or Rust",
     "base64": "in base64, alone or inside larger data, on one or several lines; also double-encoded, or encoded from "
     "UTF-16",

@@ -434,7 +434,7 @@ def test_add_writes_nothing_when_it_must_not(command: CommandLine, line: list[st
 def test_add_without_a_project(command: CommandLine) -> None:
     done = command("add", "B")
     assert done.status == 3
-    assert "fw init" in done.err
+    assert "fw project init" in done.err
 
 
 @pytest.mark.parametrize(

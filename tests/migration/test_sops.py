@@ -169,7 +169,7 @@ def test_failures_change_nothing(command: CommandLine, verb: str, fault: str, me
 )
 def test_nested_values_are_for_migrate(command: CommandLine, name: str, text: str, count: int) -> None:
     _encrypt(command, name, text)
-    assert f"`fw migrate {name}`" in command("import", name).err
+    assert f"`fw secret migrate {name}`" in command("import", name).err
     entries = json.loads(_succeed(command("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[
         "entries"
     ]

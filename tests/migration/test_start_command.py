@@ -330,4 +330,4 @@ def test_without_a_project_run_is_told_the_file(command: CommandLine) -> None:
     said = command("migrate", "--replace").err
     assert "Start your app with `fw run --env-file .env -- COMMAND`" in said
     assert command("migrate", "--undo").status == 0
-    assert "Run `fw init` first. Start your app with `fw run -- COMMAND`" in command("migrate", "--blank").err
+    assert "Run `fw project init` first. Start your app with `fw run -- COMMAND`" in command("migrate", "--blank").err

@@ -65,7 +65,7 @@ def test_a_file_above_the_repository_is_never_read(repository: Path) -> None:
     _write(repository.parent / "factorywager.toml", _HEAD + "[secrets.PLANTED]\n")
     with pytest.raises(NotFoundError, match="parent directories within the repository") as caught:
         _load(repository)
-    assert "fw init" in str(caught.value.hint)
+    assert "fw project init" in str(caught.value.hint)
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     assert _names(repository) == ["A"]
 

@@ -256,7 +256,7 @@ class Protected:
 
 
 class FarSide:
-    """The other side of `fw forward`, whose server and socket `fw ssh` uses too. tests/addons/forwarding
+    """The other side of `fw project forward`, whose server and socket `ssh` uses too. tests/addons/forwarding
     has the real ssh.
     """
 

@@ -16,9 +16,9 @@ NOTHING = "the command gets no secrets"
 @pytest.mark.parametrize(
     ("files", "helps"),
     [
-        ({}, "run `fw init` to create a project"),
+        ({}, "run `fw project init` to create a project"),
         ({".env": "API_TOKEN=made-up\n"}, "run `fw import` to import the secrets"),
-        ({"factorywager.toml": '[project]\nname = "p"\n'}, "run `fw add NAME` to declare one"),
+        ({"factorywager.toml": '[project]\nname = "p"\n'}, "run `fw project add NAME` to declare one"),
         ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`fw check`"),
     ],
 )
@@ -62,7 +62,7 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
     for arguments in (("export",), ("export", "--secrets", "--format", "dotenv"), ("export", "--unset")):
         done = command(*arguments)
         assert done.out == b""
-        assert done.err == "factorywager.toml declares no variables; run `fw add NAME` to declare one\n"
+        assert done.err == "factorywager.toml declares no variables; run `fw project add NAME` to declare one\n"
     file.write_text('[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
     assert "no variable has a value to export" in command("export", "--secrets").err
     (command.directory / "template").write_text("listen 80;\n")

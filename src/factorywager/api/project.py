@@ -62,7 +62,7 @@ class ProjectCall:
 
     Args:
         options: see `ProjectLookupOptions`.
-        bypass_broker: read secrets from their sources even under ``fw run --broker``.
+        bypass_broker: read secrets from their sources even under ``fw agent run``.
 
     Raises:
         ArgumentTypeError: ``options`` has an unknown key.
@@ -224,7 +224,7 @@ def select_allowed_names(resolver: Resolver, names: Sequence[str] | None) -> lis
         if resolver.manifest.declarations[name].delivery == "broker":
             raise AccessDeniedError(
                 f"{name} is only available through the broker, so your code cannot read its value",
-                hint="start your app with `fw run --broker`",
+                hint="start your app with `fw agent run`",
             )
         if name not in readable:
             raise AccessDeniedError(

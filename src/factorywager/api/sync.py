@@ -1,4 +1,4 @@
-"""`SyncBase`: the library's equivalent of `fw sync`, which keeps one service in sync with another store."""
+"""`SyncBase`: the library's equivalent of `fw store sync`, which keeps one service in sync with another store."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class SyncBase(ServiceBoundBase):
         other: a `Secrets` or `AsyncSecrets` object for the remote. Its service defaults to the local one.
         prefix: a prefix for every name in the remote.
         owner: identifies who manages the remote's secrets, and must be the same on every machine. Defaults to the
-            service. Use ``PROJECT/REMOTE`` to continue from what `fw sync` has done for that project.
+            service. Use ``PROJECT/REMOTE`` to continue from what `fw store sync` has done for that project.
 
     .. versionadded:: 1.4
     """
@@ -72,7 +72,7 @@ class SyncBase(ServiceBoundBase):
         Args:
             seal: the seal of a plan. The call fails if the changes differ from that plan.
             allowed: ``prune``, ``deletions``, ``adopt``, ``here``, ``there`` and ``newer``, which correspond to the
-                options of `fw sync apply`.
+                options of `fw store sync`.
 
         Raises:
             ConflictError: something changed after the plan with that seal was made.

@@ -45,13 +45,13 @@ def check_command_allowed(command: str, options: object, typed: str) -> None:
     if command in _REVEALING_COMMANDS or giving:
         _reject(
             " ".join([typed, *giving]),
-            "is disabled under `fw run --broker` because it would reveal secrets",
+            "is disabled under `fw agent run` because it would reveal secrets",
             "use the placeholder in the environment variable; the broker replaces it in allowed requests",
         )
     if command in _POLICY_COMMANDS:
         _reject(
             typed,
-            "is disabled under `fw run --broker`",
+            "is disabled under `fw agent run`",
             "run it in another terminal; if you are an agent, ask the user to do so",
         )
 

@@ -5,8 +5,8 @@
     from factorywager.contrib.dotenv import load_dotenv  # instead of: from dotenv import load_dotenv
 
 They take the same arguments and find the file the same way as python-dotenv. References are resolved when the file is
-read, including the commented-out ones that `fw import` and `fw migrate --replace` leave behind. To load the variables
-declared in a manifest, use `factorywager.load`.
+read, including the commented-out ones that `fw import` and `fw secret migrate --replace` leave behind. To load the
+variables declared in a manifest, use `factorywager.load`.
 """
 
 from __future__ import annotations

@@ -61,7 +61,7 @@ def is_url_list(lines: list[str]) -> bool:
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """Every account, as ``Shop.otp``, or ``Shop.alice.otp`` if the issuer has several; and its note.
 
-    An account that `fw otp` has no codes for is found too, and stays.
+    An account that `fw secret otp` has no codes for is found too, and stays.
 
     Raises:
         CorruptError: the file is encrypted, damaged, or not such an export.

@@ -73,7 +73,7 @@ _BINARY: Final = "cannot read a binary file"
 # The first bytes of files without readable text, each with its kind and a hint.
 _TABLE: Final = "export the table as CSV and migrate the CSV file"
 _UNZIP: Final = "unzip a password manager's export and pass the file inside, such as data.json"
-_DECRYPT: Final = "decrypt it through a pipe: {} FILE | fw migrate --format NAME -"
+_DECRYPT: Final = "decrypt it through a pipe: {} FILE | fw secret migrate --format NAME -"
 _OTHER_FILES: Final = {
     b"PK\3\4": ("a spreadsheet or zip archive", f"{_UNZIP}; for a spreadsheet, {_TABLE}"),
     b"\xd0\xcf\x11\xe0": ("a Microsoft Office document", _TABLE),

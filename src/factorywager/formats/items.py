@@ -102,7 +102,7 @@ def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None 
 
 
 def mark_seed(found: FoundValue) -> FoundValue:
-    """The value of an item's TOTP field as a secret, with a remark if `fw otp` cannot use it."""
+    """The value of an item's TOTP field as a secret, with a remark if `fw secret otp` cannot use it."""
     try:
         if found.value and not found.value.startswith("fw://"):
             OneTimeCodes.read(found.value)
@@ -113,4 +113,6 @@ def mark_seed(found: FoundValue) -> FoundValue:
 
 def flag_unusable(found: FoundValue, error: CorruptError) -> FoundValue:
     """A seed that is stored as it is written, with the reason why it gives no codes."""
-    return found._replace(secret=True, remarks=(*found.remarks, f"`fw otp` cannot use this seed: {error.message}"))
+    return found._replace(
+        secret=True, remarks=(*found.remarks, f"`fw secret otp` cannot use this seed: {error.message}")
+    )

@@ -72,7 +72,7 @@ class OneTimeCodes(NamedTuple):
         if scheme.lower() == "otpauth-migration":
             raise CorruptError(
                 "the value is an export from Google Authenticator",
-                hint="import its accounts with `fw get NAME | fw migrate --secrets -`",
+                hint="import its accounts with `fw get NAME | fw secret migrate --secrets -`",
             )
         return split_url(line["url"]).read_codes()
 

@@ -57,7 +57,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _check(raw: bytes, file: str) -> None:
     if _ENCRYPTED.encode() in raw:
-        hint = "decrypt it with rclone: rclone config show | fw migrate --format rclone -"
+        hint = "decrypt it with rclone: rclone config show | fw secret migrate --format rclone -"
         Document(raw, file).reject(0, "cannot read an encrypted rclone configuration", hint)
 
 

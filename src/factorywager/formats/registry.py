@@ -181,7 +181,7 @@ class SelectedColumnsFormat:
 _TABLE: Final = "csv:"
 _ODD: Final = re.compile(r"[\u00a0\u200b-\u200d\u202f\u2060\ufeff]")
 _INVISIBLE: Final = "the value has a non-breaking space or an invisible character (often copied from a web page)"
-_NO_FIELD: Final = "run `fw migrate --dry-run --all` to see the names in the file"
+_NO_FIELD: Final = "run `fw secret migrate --dry-run --all` to see the names in the file"
 _LAST: Final = re.compile(r'"(?:[^"\\]|\\.)*"\Z|[^.\[\]"]+\Z')
 _AWS_SECRETS: Final = ("aws_secret_access_key", "aws_session_token", "aws_security_token")
 

@@ -47,7 +47,9 @@ _BEFORE_COMMANDS: Final = {"then", "do", "else", "elif", "if", "while", "until",
 _SETTERS: Final = {"export", "declare", "typeset", "readonly", "local"}
 
 _COMPUTED: Final = ValueOrigin("computed by the shell when the script runs", outside=False)
-_HINT: Final = "source the script, then read its variables from the environment: fw migrate --from-env --only NAME"
+_HINT: Final = (
+    "source the script, then read its variables from the environment: fw secret migrate --from-env --only NAME"
+)
 
 
 def recognizes(file: str) -> bool:

@@ -20,7 +20,7 @@ _METADATA: Final = re.compile(r"(?:\A|\.)sops[._]")
 _TYPES: Final = {"yaml": rb"^sops:[ \t]*\r?$", "ini": rb"^\[sops\]", "dotenv": rb"^sops_mac="}
 _PIPED: Final = (
     "if this is sops output, the value was misread, because sops treats quotes and # as part of a value and \\n as a "
-    "newline; pass the encrypted file to `fw migrate` instead"
+    "newline; pass the encrypted file to `fw secret migrate` instead"
 )
 
 

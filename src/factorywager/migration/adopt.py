@@ -128,7 +128,9 @@ def apply_adoptions(
         )
     adoptable = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
     new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in adoptable if each.state == "new"]
-    yield from require_fit(operations, new, lambda *_: "adopt the remaining entries by name with `fw adopt NAME`")
+    yield from require_fit(
+        operations, new, lambda *_: "adopt the remaining entries by name with `fw secret adopt NAME`"
+    )
     for number, adoption in enumerate(adoptable, 1):
         # when the plan was made the entry was absent, or had this value
         ref = adoption.entry.ref
@@ -153,7 +155,7 @@ def _remove(operations: Operations, adoption: Adoption) -> Flow[bool]:
             ConflictError,
             f"{adoption.entry.writer} changed its entry while it was being adopted, so the entry was not removed",
             adoption.entry.ref,
-            hint="run `fw adopt` again",
+            hint="run `fw secret adopt` again",
         )
     return (yield from operations.delete_foreign(adoption.entry))
 
@@ -169,7 +171,7 @@ def _check_text(entry: Foreign, value: Secret) -> None:
     if not is_text:
         raise CorruptError(
             f"the value stored by {entry.writer} is not valid text; nothing was adopted",
-            hint="skip this entry by listing the others: `fw adopt NAME…`",
+            hint="skip this entry by listing the others: `fw secret adopt NAME…`",
             store=entry.store,
             service=entry.service,
             name=entry.name,

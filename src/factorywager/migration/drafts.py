@@ -17,7 +17,8 @@ _FAILURES: Final = FileErrors(
         **KIND.failures.hints,
         AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
         "group; the file was not changed",
-        ConflictError: "run `fw migrate --undo`, which leaves this file unchanged, then check the file and try again",
+        ConflictError: "run `fw secret migrate --undo`, which leaves this file unchanged, then check the file and try "
+        "again",
         StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )

@@ -434,7 +434,7 @@ def reject_interrupted(journal: Journal[FileNote]) -> None:
     note = f" ({', '.join(drafts)} may contain plaintext secrets)" if drafts else ""
     raise ConflictError(
         f"an earlier migration of these files was interrupted{note}; nothing was migrated",
-        hint="finish it with `fw migrate --resume`, or undo it with `fw migrate --undo`",
+        hint="finish it with `fw secret migrate --resume`, or undo it with `fw secret migrate --undo`",
     )
 
 
@@ -452,7 +452,8 @@ def _select_forgettable(
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(
             "cannot forget an interrupted migration; nothing was deleted",
-            hint="finish it with `fw migrate --resume`, undo it with `fw migrate --undo`, or run `fw migrate --forget "
+            hint="finish it with `fw secret migrate --resume`, undo it with `fw secret migrate --undo`, or run "
+            "`fw secret migrate --forget "
             "--force` to leave its files and secrets as they are",
         )
     return found

@@ -104,7 +104,9 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
             partial(new.preview_recovery, before, after), context.operations.terms().deadline
         )
         if now is None:
-            raise NotFoundError(f"file not found: {file.given}", hint="run `fw migrate --undo` to undo the migration")
+            raise NotFoundError(
+                f"file not found: {file.given}", hint="run `fw secret migrate --undo` to undo the migration"
+            )
         if before(now):
             if file.after is not None:
                 yield context.make_work_request(partial(drafts.check_rewrite, new, now))
@@ -115,7 +117,7 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
 def _build_modified_error(file: FileNote) -> ConflictError:
     return ConflictError(
         f"{file.given} was modified after the migration started",
-        hint="run `fw migrate --undo` to undo the migration; your changes to this file are kept",
+        hint="run `fw secret migrate --undo` to undo the migration; your changes to this file are kept",
     )
 
 
@@ -168,7 +170,7 @@ def _list_remaining_steps(
             if found is None or value is None or not fingerprints.matches_value(note.hash, value):
                 raise ConflictError(
                     f"the value of {note.key} has changed, because it is built from environment variables that changed",
-                    hint="restore those variables, or run `fw migrate --undo` and migrate again",
+                    hint="restore those variables, or run `fw secret migrate --undo` and migrate again",
                 )
             state: Literal["new", "unchanged", "conflict"] = "unchanged"
             if note.name in lost:
@@ -218,5 +220,5 @@ def _require_agreed_overwrite(
             ConflictError,
             "another process stored a different value after the migration started",
             ref,
-            hint="run `fw migrate --undo` to undo the migration; this secret keeps its new value",
+            hint="run `fw secret migrate --undo` to undo the migration; this secret keeps its new value",
         )

@@ -64,7 +64,7 @@ class MigrationSelector(NamedTuple):
         if absent:
             raise NotFoundError(
                 f"no migration found for {', '.join(absent)}",
-                hint="run `fw migrate --list` to see all migrations",
+                hint="run `fw secret migrate --list` to see all migrations",
             )
         return [journal for journal in found if not list_known_paths(journal).isdisjoint(paths)]
 
@@ -87,7 +87,7 @@ class MigrationSelector(NamedTuple):
         for_service = "" if self.service is None else f" for the service {self.service}"
         raise NotFoundError(
             f"{message}{in_folder}{for_service}",
-            hint="run `fw migrate --list` to see migrations in other folders, then select one (run=ID)",
+            hint="run `fw secret migrate --list` to see migrations in other folders, then select one (run=ID)",
         )
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
@@ -97,7 +97,7 @@ class MigrationSelector(NamedTuple):
                 journal for journal in journals if journal.identity.endswith(run) or journal.identity.startswith(run)
             ]
         if not found:
-            raise NotFoundError(f"migration not found: {run}", hint="run `fw migrate --list` to see the IDs")
+            raise NotFoundError(f"migration not found: {run}", hint="run `fw secret migrate --list` to see the IDs")
         if len(found) > 1:
             raise ArgumentValueError(
                 f"ambiguous ID: {run} matches {len(found)} migrations", hint="use more characters of the ID"

@@ -202,7 +202,7 @@ def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) ->
             f"variable not found: {', '.join(absent)}; nothing was migrated",
             hint=f"did you mean {suggestion}?"
             if suggestion
-            else "run `fw migrate --dry-run --all` to see the names in the file",
+            else "run `fw secret migrate --dry-run --all` to see the names in the file",
         )
     for variable in dict.fromkeys(selection.without):
         if variable in only or variable in selection.names:

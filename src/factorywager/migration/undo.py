@@ -231,7 +231,7 @@ def _plan_restore(
             raise _build_modified_error(file)
         raise ConflictError(
             f"{file.path} is now a symbolic link to a file that the migration did not change",
-            hint="remove the link, then run `fw migrate --undo --force` to recreate the file",
+            hint="remove the link, then run `fw secret migrate --undo --force` to recreate the file",
         )
     return _FileToRestore(number, file, old.path, now, is_changed and not force)
 
@@ -317,7 +317,8 @@ def _advise_on_missing_file(journal: Journal[FileNote], path: str) -> str:
     if os.path.isdir(os.path.dirname(path)):
         return "recreate the original file (force=True)"
     return (
-        f"restore the file's folder, or keep the secrets and delete the migration record with `fw migrate --forget "
+        f"restore the file's folder, or keep the secrets and delete the migration record with "
+        f"`fw secret migrate --forget "
         f"--run {journal.identity}`"
     )
 

@@ -1,7 +1,7 @@
 """The environment variables that decide which profile, store and network `fw` uses.
 
-Coding agents remove most variables before they start an MCP server.  `fw integrate codex` asks Codex to keep these, and
-`running.agent_variables` reads them from the agent's own environment.
+Coding agents remove most variables before they start an MCP server.  `fw agent install codex` asks Codex to keep these,
+and `running.agent_variables` reads them from the agent's own environment.
 """
 
 from __future__ import annotations

@@ -51,7 +51,9 @@ class Setting:
 
 STORE: Final = Setting("store", "the store to use when none is specified", "auto")
 SOCKET: Final = Setting(
-    "socket", "the socket of `fw ssh` or `fw forward`; selects the `forwarded` store instead of `FACTORYWAGER_STORE`"
+    "socket",
+    "the socket of `fw project ssh` or `fw project forward`; selects the `forwarded` store instead of "
+    "`FACTORYWAGER_STORE`",
 )
 SERVICE: Final = Setting("service", "the service that commands use, instead of the project's service", DEFAULT_SERVICE)
 INTERACTIVE: Final = Setting("interactive", "`0`: never prompt; `1`: allow prompts even without a terminal or display")
@@ -349,7 +351,7 @@ def _make_invalid_value_error(setting: Setting, origin: Origin, expected: str) -
 
 
 def is_behind_broker() -> bool:
-    """Whether `fw run --broker` started this process or an ancestor, so that it must not prompt or see real values."""
+    """Whether `fw agent run` started this process or an ancestor, so that it must not prompt or see real values."""
     return has_broker_address() or BROKER_ENV in os.environ
 
 

@@ -1,4 +1,4 @@
-"""The library's resolver in a program that `fw run --broker` has started."""
+"""The library's resolver in a program that `fw agent run` has started."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class BrokeredResolver(Resolver):
-    """Takes secrets from the environment, where `fw run --broker` has put their placeholders, and never from a store.
+    """Takes secrets from the environment, where `fw agent run` has put their placeholders, and never from a store.
 
     Otherwise an app that an agent starts would hold the real values, and show them in its next traceback.
     """
@@ -52,7 +52,7 @@ class BrokeredResolver(Resolver):
         if not self.manifest.requires(declaration) or self.dotenv.explain_absence(name):
             return ValueOutcome(declaration, ValueStatus.MISSING_OPTIONAL)
         error = AccessDeniedError(
-            f"`fw run --broker` did not pass {name} to this program",
-            hint=f"run `fw rule add {name}` in another terminal, or restart with `--give {name}`",
+            f"`fw agent run` did not pass {name} to this program",
+            hint=f"run `fw agent rule add {name}` in another terminal, or restart with `--give {name}`",
         )
         return ValueOutcome(declaration, ValueStatus.FAILED, None, None, (), error.message, error)

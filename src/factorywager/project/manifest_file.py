@@ -229,7 +229,7 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
         if directory in (root, os.path.dirname(directory)):
             raise NotFoundError(
                 f"no {MANIFEST_NAME} found in {start} or its parent directories up to {root}",
-                hint="run `fw import` to create one from a .env file, or `fw init`",
+                hint="run `fw import` to create one from a .env file, or `fw project init`",
             )
         directory = os.path.dirname(directory)
 

@@ -83,7 +83,7 @@ class ManifestSearch:
         if not directories and not self.problems:  # a file that cannot be read may be the project's
             raise NotFoundError(
                 f"no {MANIFEST_NAME} found in {start} or its parent directories within the repository",
-                hint="run `fw import` to create one from a .env file, or `fw init`",
+                hint="run `fw import` to create one from a .env file, or `fw project init`",
             )
         directories = directories or [start]
         self.root = directories[0]

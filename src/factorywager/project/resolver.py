@@ -403,7 +403,7 @@ class Resolver:
     def read_forwarded(
         self, declarations: Sequence[Declaration], deadline: Deadline
     ) -> Flow[tuple[dict[str, ValueOutcome], list[Declaration]]]:
-        """Return the values that `fw ssh` has forwarded, and the declarations that still need a search."""
+        """Return the values that `fw project ssh` has forwarded, and the declarations that still need a search."""
         from .sources.forwarded import read_forwarded
 
         operations, declared = self.operations.until(deadline), self.manifest.declarations

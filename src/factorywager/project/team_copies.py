@@ -156,7 +156,7 @@ class TeamCopies:
             if to_team and is_protected
             else ""
         )
-        return f"{first}`fw copy {stores} --yes {format_ref_arguments(source)}{renamed}`"
+        return f"{first}`fw secret copy {stores} --yes {format_ref_arguments(source)}{renamed}`"
 
     def format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
         """The command that deletes one of the entries."""

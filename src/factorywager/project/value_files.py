@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 MAX_FILE_BYTES: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
 _FAILURES: Final = FileErrors(
-    hints={NotFoundError: "check the path, or run `fw migrate --from-env` to read environment variables instead"}
+    hints={NotFoundError: "check the path, or run `fw secret migrate --from-env` to read environment variables instead"}
 )
 KIND: Final = FileKind(
     "a credentials file", MAX_FILE_BYTES, _FAILURES, "specify a file that contains variables, such as .env"

@@ -24,7 +24,7 @@ KEY: Final = Ref(SCAN, "signing-key")
 _ID_DIGITS: Final = 16
 _SIGNATURE: Final = re.compile(r"[0-9a-f]{128}")
 
-_HINT: Final = "run `fw prove --public-key` on the machine that created the report to get its key"
+_HINT: Final = "run `fw audit prove --public-key` on the machine that created the report to get its key"
 _PUBLIC: Final = FileKind("a public key", 1 << 16, FileErrors(hints={NotFoundError: _HINT}), _HINT)
 _READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 

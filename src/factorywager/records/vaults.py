@@ -152,7 +152,7 @@ def explain_vault_errors(what: str, directory: str, loss: str) -> Iterator[None]
     except (NotFoundError, AuthenticationError, CorruptError) as error:
         raise type(error)(
             f"cannot open {what}: {error.message}",
-            hint=f"run `fw vault repair` to recover what is readable; if you delete {directory} instead, {loss}",
+            hint=f"run `fw store repair` to recover what is readable; if you delete {directory} instead, {loss}",
             store=error.store,
         ) from None
 

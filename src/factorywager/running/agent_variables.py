@@ -1,9 +1,9 @@
-"""Restore the variables that a coding agent removed before it started `fw mcp` or `fw run` as an MCP server.
+"""Restore the variables that a coding agent removed before it started `fw agent mcp` or `fw run` as an MCP server.
 
 Codex passes on a short list of names.  Gemini CLI drops names such as ``*TOKEN*`` and ``*CERT*``, and URLs with a
 password, which includes the broker's.  There are two sources:
 
-- `BROKER_ENV`, in which `fw run --broker` repeats the proxy settings and the placeholders.  It holds no secret's value.
+- `BROKER_ENV`, in which `fw agent run` repeats the proxy settings and the placeholders.  It holds no secret's value.
 - On Linux, the agent's own environment.  Only `fw`'s settings and the stores' variables are taken from there.
 """
 
@@ -42,10 +42,10 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
         agent: the agent's environment; empty if it cannot be read.
 
     Returns:
-        The variables that `fw run --broker` gave to the agent and that could not be restored.
+        The variables that `fw agent run` gave to the agent and that could not be restored.
 
     Raises:
-        CorruptError: `BROKER_ENV` was not set by `fw run --broker`.
+        CorruptError: `BROKER_ENV` was not set by `fw agent run`.
     """
     from ..model.agent_variables import FORWARDED_VARIABLES, is_store_variable
     from ..system.bus.address import find_user_runtime
@@ -106,4 +106,4 @@ def _unpack_variables(text: str | None) -> tuple[dict[str, str], list[str]]:
         document = json.loads(zlib.decompress(bytes.fromhex(text)))
         return dict(document["values"]), list(document["names"])
     except (ValueError, KeyError, TypeError, zlib.error):
-        raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw run --broker` sets it") from None
+        raise CorruptError(f"invalid value for {BROKER_ENV}", hint="unset it; only `fw agent run` sets it") from None

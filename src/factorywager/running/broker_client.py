@@ -20,7 +20,7 @@ from ..model.settings import BROKER
 from ..system.http_network import matches_no_proxy, parse_proxy_url
 
 BROKER_HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
-OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw run --broker`"
+OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw agent run`"
 # Where the images of Docker Hub are (distribution's reference/normalize.go, and `dockerRegistry` in containers/image)
 _HUB: Final = {"docker.io": "registry-1.docker.io", "index.docker.io": "registry-1.docker.io"}
 
@@ -47,12 +47,12 @@ def request_placeholder(
     if environment.get("HTTPS_PROXY") != address:
         raise AccessDeniedError(
             "cannot use these credentials: HTTPS_PROXY no longer points to the broker",
-            hint="keep the HTTPS_PROXY value that `fw run --broker` sets",
+            hint="keep the HTTPS_PROXY value that `fw agent run` sets",
         )
     if matches_no_proxy(host, int(port or 443), environment.get("no_proxy") or environment.get("NO_PROXY", "")):
         raise AccessDeniedError(
             f"cannot use these credentials: NO_PROXY makes requests to {host} bypass the broker",
-            hint=f"remove {host} from NO_PROXY, then restart `fw run --broker`",
+            hint=f"remove {host} from NO_PROXY, then restart `fw agent run`",
         )
     client = HttpClient(authorities=environment.get("SSL_CERT_FILE"), proxy=parse_proxy_url(address, BROKER))
     body = json.dumps({"name": name, "server": server, "value": value.decode("latin-1")}).encode()

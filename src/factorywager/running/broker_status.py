@@ -38,5 +38,5 @@ def fetch_status(address: str) -> dict[str, Any]:
     except (OSError, ValueError):
         raise UnavailableError(
             "the broker that this agent was started with does not respond",
-            hint="ask the user to restart the agent with `fw run --broker`",
+            hint="ask the user to restart the agent with `fw agent run`",
         ) from None

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .resources import RunResources
 
 _NPM: Final = ("npm", "npx", "pnpm", "pnpx")
-_AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")  # those that `fw integrate` gives `fw mcp`
+_AGENTS: Final = ("claude", "codex", "cursor", "gemini", "opencode")  # those that `fw integrate` gives `fw agent mcp`
 
 
 class CommandInput(NamedTuple):
@@ -111,7 +111,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         prepared = prepared._replace(environment=avoid_codex_server(prepared.environment))
     profile = ",".join(resources.session.settings.profiles) or command.profile
     if profile and (broker is not None or any(agent in word for word in command.argv for agent in _AGENTS)):
-        selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw mcp` must use it too
+        selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw agent mcp` must use it too
         prepared = prepared._replace(environment={**prepared.environment, **selected})
     if any(b"op://" in value for value in prepared.environment.values()):
         warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)

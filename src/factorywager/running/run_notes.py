@@ -35,7 +35,7 @@ _APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "p
 
 def _explain_no_values(project: Project | None) -> str:
     if has_broker_address():
-        return "already running under `fw run --broker`, so the command inherits its placeholders"
+        return "already running under `fw agent run`, so the command inherits its placeholders"
     consequence = "the command gets no secrets"
     directory = get_current_directory() or "this directory"
     if project is not None and project.manifest.declarations:
@@ -45,7 +45,7 @@ def _explain_no_values(project: Project | None) -> str:
     if project is not None:
         return (
             f"factorywager.toml declares no variables for {directory}, so {consequence}; "
-            "run `fw add NAME` to declare one"
+            "run `fw project add NAME` to declare one"
         )
     from glob import glob
 
@@ -55,7 +55,7 @@ def _explain_no_values(project: Project | None) -> str:
     elif apps := [path for pattern in _APPS for path in glob(pattern)]:
         advice = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
     else:
-        advice = "run `fw init` to create a project, then `fw add NAME` to declare a secret"
+        advice = "run `fw project init` to create a project, then `fw project add NAME` to declare a secret"
     return f"no factorywager.toml found in {directory}, so {consequence}; {advice}"
 
 

@@ -1,4 +1,4 @@
-"""Keep the values that `fw env-file` serves from commands behind the broker.  This prevents accidents, and no more."""
+"""Keep the values that `fw project env-file` serves from commands behind the broker. This only prevents accidents."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def is_read_under_broker(pipe: int) -> bool:
 
 
 def find_unguarded_files(directories: Iterable[str]) -> list[str]:
-    """Return the files in these directories that `fw env-file` seems to serve without knowing who reads them."""
+    """Return the files in these directories that `env-file` seems to serve without knowing who reads them."""
     found = []
     for directory in dict.fromkeys(directories):
         with suppress(OSError), os.scandir(directory) as entries:

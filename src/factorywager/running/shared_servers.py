@@ -65,6 +65,6 @@ def reject_server_commands(argv: Sequence[str]) -> None:
                 raise ArgumentValueError(
                     f"this {name} command uses a shared server, which cannot run under the broker: the server keeps "
                     f"its own environment, and that may hold real secrets",
-                    hint=f"run `fw run --broker -- {name}` instead",
+                    hint=f"run `fw agent run -- {name}` instead",
                 )
             return

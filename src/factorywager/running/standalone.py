@@ -45,9 +45,9 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     is_brokered = bool(wanted) and is_behind_broker()
     if mentioned and is_brokered:
         raise AccessDeniedError(
-            f"{os.path.basename(program)} was not started under `fw run --broker`: it takes a secret as an argument, "
+            f"{os.path.basename(program)} was not started under `fw agent run`: it takes a secret as an argument, "
             "which the agent could see with `ps`",
-            hint="pass the secret in a variable instead, or start the agent without --broker",
+            hint="pass the secret in a variable instead, or start the agent without `fw agent run`",
         )
     try:
         found = session.run(resolve_references(session.operations, wanted))

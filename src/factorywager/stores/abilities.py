@@ -370,7 +370,7 @@ def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
     """
     return NotFoundError(
         f"version {number} not found",
-        hint=f"run `fw history {format_ref_arguments(ref)}` to see the available versions",
+        hint=f"run `fw secret history {format_ref_arguments(ref)}` to see the available versions",
         store=store,
         service=ref.service,
         name=ref.name,

@@ -120,7 +120,7 @@ def _detect_wsl(environ: Mapping[str, str], read: FileReader) -> HostEnvironment
         "WSL",
         "in WSL",
         mark,
-        "use the vault (`fw vault init --mode passphrase`), because WSL does not unlock a keyring at login, or start "
+        "use the vault (`fw store init --mode passphrase`), because WSL does not unlock a keyring at login, or start "
         "one with `printf %s PASSWORD | gnome-keyring-daemon --unlock --components=secrets`",
     )
 
@@ -155,7 +155,7 @@ def _detect_ssh(environ: Mapping[str, str], read: FileReader) -> HostEnvironment
     marks = [name for name in ("SSH_CONNECTION", "SSH_TTY") if environ.get(name)]
     if not marks:
         return None
-    unlock = " and unlock it in this terminal with `fw vault unlock`" if sys.platform == "linux" else ""
+    unlock = " and unlock it in this terminal with `fw store unlock`" if sys.platform == "linux" else ""
     return HostEnvironment(
         "SSH",
         "over SSH",

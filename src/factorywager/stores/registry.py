@@ -122,7 +122,9 @@ BUILT_IN: Final = (
     BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
     BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
     BuiltInProvider("team", "an encrypted team file in git", _open_team, placed=True),
-    BuiltInProvider("forwarded", "secrets that `fw ssh` or `fw forward` serves, read-only", _open_forwarded),
+    BuiltInProvider(
+        "forwarded", "secrets that `fw project ssh` or `fw project forward` serves, read-only", _open_forwarded
+    ),
     BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
 )
 BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})

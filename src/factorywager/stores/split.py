@@ -1,4 +1,4 @@
-"""`SplitKeyring`: the system keyring, with the services that ``fw vault init --move-projects`` has put into the vault.
+"""`SplitKeyring`: the system keyring, with the services that ``fw store init --move-projects`` has put into the vault.
 
 It has the keyring's name, so history, undo data and timers that were made before the move still belong to it.
 

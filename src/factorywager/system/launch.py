@@ -80,7 +80,7 @@ def drop_inherited_state(*, linked: bool = True) -> None:
         raise NotStartedError(
             f"cannot create a separate kernel keyring for the command ({_describe_error(error)})",
             NOT_EXECUTABLE,
-            "run `fw vault lock` first, so that the command cannot inherit the unlocked vault's key (see keyctl(1))",
+            "run `fw store lock` first, so that the command cannot inherit the unlocked vault's key (see keyctl(1))",
         ) from None
 
 

@@ -295,7 +295,7 @@ def test_the_words_of_a_sheet_are_typed_at_the_terminal(command: CommandLine, ne
             Question("Recovery sheet words: ", " ".join(second)),
             Question("(1 more needed): ", " ".join(third).upper()),
         ]
-        done = shell.type("fw vault restore file", questions)
+        done = shell.type("fw store restore file", questions)
         assert done.status == 0, done.text
         assert "word 1 of the recovery sheet is misspelled" in done.text
     finally:
@@ -373,7 +373,7 @@ def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> 
     for number in range(10):
         assert said() == ""
         assert command("set", f"token-{number}", stdin=b"one").status == 0
-    assert said() == "10 secrets not backed up. Run `fw vault backup FILE` to create a backup."
+    assert said() == "10 secrets not backed up. Run `fw store backup FILE` to create a backup."
     assert command("vault", "backup", "file", "--to", key).status == 0
     assert said() == ""
     mark = Path(command.env["FACTORYWAGER_HOME"], "backups", "vault")

@@ -1,4 +1,4 @@
-"""`factorywager bench` on the real GNOME Keyring, and `python benchmarks`."""
+"""`factorywager store bench` on the real GNOME Keyring, and `python benchmarks`."""
 
 from __future__ import annotations
 

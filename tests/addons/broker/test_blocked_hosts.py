@@ -125,5 +125,5 @@ def test_adding_a_host_needs_a_host_and_a_terminal(command: CommandLine) -> None
     (command.directory / "factorywager.toml").write_text(_PROJECT)
     wrong = [[], ["NAME", "--host", "a.test"], ["--host", "https://a.test"], ["--host", "a.test/path"]]
     assert [command("rule", "add", *each).status for each in wrong] == [2] * 4
-    assert "run this in a terminal: fw rule add --host a.test" in command("rule", "add", "--host", "a.test").err
+    assert "run this in a terminal: fw agent rule add --host a.test" in command("rule", "add", "--host", "a.test").err
     assert (command.directory / "factorywager.toml").read_text() == _PROJECT

@@ -101,7 +101,7 @@ def test_a_refusal_says_what_allows_the_connection(begun: Callable[..., Running]
     running = begun(value, f"127.0.0.1:{postgres.port}/path")
     refused = psql(url(running, value), "select 1").stderr
     assert f"no rule allows DATABASE_URL in this request: 127.0.0.1:{postgres.port}" in refused
-    assert f"HINT:  to allow it, run: fw rule add DATABASE_URL 127.0.0.1:{postgres.port}" in refused
+    assert f"HINT:  to allow it, run: fw agent rule add DATABASE_URL 127.0.0.1:{postgres.port}" in refused
     assert "not a placeholder from this broker" in psql(url(running, value).replace(MARK, "other"), "select 1").stderr
     running.known.after = [credential(f"127.0.0.1:{postgres.port}", name="DATABASE_URL", value=value)]
     assert psql(url(running, value), "select 1").stdout == "1\n"

@@ -160,7 +160,7 @@ def test_a_refusal_names_the_rule_that_is_missing(begun: Callable[..., Running],
             assert failed.value.code() is grpc.StatusCode.PERMISSION_DENIED
             assert failed.value.details() == (
                 f"factorywager: no rule allows API_TOKEN in this request: POST {API}{CALL}\n"
-                f"to allow it, run: fw rule add API_TOKEN 'POST {API}{CALL}'"
+                f"to allow it, run: fw agent rule add API_TOKEN 'POST {API}{CALL}'"
             )
         assert not orders.seen
         assert call(made, b"x" * (1 << 20))[0].endswith(b"x")  # without the value, it may

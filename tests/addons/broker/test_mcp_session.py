@@ -1,4 +1,4 @@
-"""The environment in which agents start `fw mcp`, and its handling of invalid messages."""
+"""The environment in which agents start `fw agent mcp`, and its handling of invalid messages."""
 
 from __future__ import annotations
 

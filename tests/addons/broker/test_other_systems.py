@@ -15,8 +15,8 @@ def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLin
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
     done = command.on_a_mac("run", "--broker", "--contain", "--", "echo", "started")
     assert (done.status, done.out) == (17, b"")
-    assert "--contain is only available on Linux" in done.err
-    assert "use --broker without --contain" in done.err
+    assert "the sandbox is only available on Linux" in done.err
+    assert "use `fw agent run` without --sandbox" in done.err
     done = command.on_a_mac("run", "--broker", "--", "echo", "started")
     assert (done.status, done.out, done.err) == (
         0,

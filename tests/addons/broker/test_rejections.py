@@ -79,7 +79,7 @@ def test_a_refusal_says_why_and_what_allows_the_request(
     answer = started(credential(*rules)).ask(method, path, headers)
     lines = [f"factorywager: {words}"]
     if missing is not None:
-        lines.append(f"to allow it, run: fw rule add API_TOKEN {missing}")
+        lines.append(f"to allow it, run: fw agent rule add API_TOKEN {missing}")
     assert (answer.status, answer.reason) == (403, "; ".join(lines))
     assert answer.headers["X-FactoryWager"] == "refused"
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"

@@ -85,7 +85,7 @@ def test_a_field_that_no_rule_names_is_refused(started: Callable[..., Running], 
     running = started(credential("api.example.test"))
     for kind, body in ((_FORM, f"client_secret={MARK}"), (_JSON, f'{{"client_secret": "{MARK}"}}')):
         answer = running.ask("POST", "/token", {"Content-Type": kind}, body)
-        assert "fw rule add API_TOKEN 'POST api.example.test/token?client_secret'" in answer.reason
+        assert "fw agent rule add API_TOKEN 'POST api.example.test/token?client_secret'" in answer.reason
     assert not upstream.seen
 
 

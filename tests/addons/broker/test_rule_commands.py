@@ -148,8 +148,8 @@ def test_a_change_by_somebody_else_meanwhile_is_not_allowed_along(project: Comma
 @pytest.mark.parametrize(
     ("line", "status", "said"),
     [
-        (("STRIPE_KEY",), 8, "run this in a terminal: fw rule add STRIPE_KEY api.stripe.com"),
-        (("OTHER",), 2, "for example: fw rule add OTHER api.example.com"),
+        (("STRIPE_KEY",), 8, "run this in a terminal: fw agent rule add STRIPE_KEY api.stripe.com"),
+        (("OTHER",), 2, "for example: fw agent rule add OTHER api.example.com"),
         (("STRIPE_KYE",), 2, "did you mean STRIPE_KEY?"),
         (("HIDDEN", "a.test"), 2, "deliver = 'never'"),
         (("OTHER", "https://a.test"), 2, "the rule must not be a URL: remove https://"),
@@ -223,8 +223,8 @@ def test_no_program_gets_a_value_that_is_for_requests_alone(project: CommandLine
     assert "A is not allowed in files (deliver = 'broker')" in project("inject", "t").err
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
     done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
-    assert "start your app with `fw run --broker`" in done.err
-    assert 'Available to: `fw run --broker` (deliver = "broker")' in project("explain", "A").out.decode()
+    assert "start your app with `fw agent run`" in done.err
+    assert 'Available to: `fw agent run` (deliver = "broker")' in project("explain", "A").out.decode()
 
 
 def _state(tmp_path: Path) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""`fw forward`, and what the other side can read. Bubblewrap stands in for Docker."""
+"""`fw project forward`, and what the other side can read. Bubblewrap stands in for Docker."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def path() -> Iterator[Path]:
 
 @pytest.fixture
 def serve(machines: Machines, path: Path) -> Serve:
-    """Start `fw forward` with these options, and return the command line of the other side."""
+    """Start `fw project forward` with these options, and return the command line of the other side."""
 
     def start(*options: str) -> CommandLine:
         machines.start("forward", *options, str(path.parent), "sh", "-c", "echo ready; exec cat").wait_for_line("ready")
@@ -255,8 +255,8 @@ def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines
             echo "$login" | grep password; echo "$login" | git credential approve
         done
         fw get API_TOKEN > leak.txt; echo madeUpServerLogin7 > own.txt
-        fw scan . --write-baseline ../baseline.json >&2; fw prove . --json > ../report.json || true
-        fw prove --verify ../report.json; fw integrate git --undo >&2
+        fw scan . --write-baseline ../baseline.json >&2; fw audit prove . --json > ../report.json || true
+        fw audit prove --verify ../report.json; fw integrate git --undo >&2
     """
     done = there.shell(script)
     assert (done.status, done.out.decode().split()) == (0, ["password=madeUpServerLogin7", f"password={LOGIN}"]), done

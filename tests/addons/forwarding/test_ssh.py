@@ -1,4 +1,4 @@
-"""`fw ssh` with the real ssh and a private sshd on loopback."""
+"""`fw project ssh` with the real ssh and a private sshd on loopback."""
 
 from __future__ import annotations
 

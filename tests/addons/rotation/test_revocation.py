@@ -73,7 +73,7 @@ def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
     assert (done.status, issuer.requests) == (0, [])  # there was no prompt
     assert "the old value stays valid until it is revoked. Delete it in GitHub" in done.err
-    assert "fw revoke token" in done.err
+    assert "fw secret revoke token" in done.err
     return command
 
 

@@ -34,14 +34,14 @@ BOTH = [("rotate",), ("vault", "backup", ".", "--sheet")]
     ],
 )
 def test_the_scheduler_is_optional(words: str, kind: str, folder: str) -> None:
-    options = parse_options(backup.Options, words.split(), "fw vault backup")
+    options = parse_options(backup.Options, words.split(), "fw store backup")
     assert (options.install_timer, options.file) == (kind, folder)
 
 
 @pytest.mark.parametrize("words", ["--install-timer sytemd DIR", "--install-timer=sytemd DIR", "--install-timer= DIR"])
 def test_a_mistyped_scheduler_is_rejected(words: str) -> None:
     with pytest.raises(ArgumentValueError):
-        parse_options(backup.Options, words.split(), "fw vault backup")
+        parse_options(backup.Options, words.split(), "fw store backup")
 
 
 def test_rotate_lists_the_schedulers_after_a_mistyped_one(command: CommandLine) -> None:

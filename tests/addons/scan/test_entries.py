@@ -156,7 +156,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
     assert [(each["replaced"], each["rotate"], each["places"]) for each in made["remains"]] == [(True, False, ["f"])]
     (step,) = (each["command"] for each in made["remains"])
     assert step == "factorywager revoke token --service com.factorywager.cli"
-    assert "fw revoke token" in command("status").out.decode()
+    assert "fw secret revoke token" in command("status").out.decode()
     for number in range(10):  # more than are kept
         command("set", "token", stdin=f"madeup_later_0123456789_{number}".encode())
     for forgotten in (True, False, True):
@@ -192,7 +192,7 @@ def test_values_that_entries_had_before_are_searched_for(command: CommandLine) -
         assert command(name, ".").status == 0
         done = command(name, ".", "--earlier")
         assert done.status == EXIT_FOUND
-        assert "fw revoke" not in done.out.decode() + done.err
+        assert "fw secret revoke" not in done.out.decode() + done.err
     assert command("restore", "token", "1").status == 0
     assert b"token " in command("scan", ".").out  # it is valid again, whatever was told
 

@@ -142,7 +142,7 @@ def test_the_page_of_html_names_its_project_and_suits_a_phone(command: CommandLi
     assert '<meta name="viewport" content="width=device-width,initial-scale=1">' in page
     assert "<title>work - FactoryWager scan report</title>" in page
     assert re.search(r"<h1[^>]*>Found 1 plaintext copy - <bdi>work</bdi>, ", page)
-    assert "<code>fw prove --verify FILE</code>" in page
+    assert "<code>fw audit prove --verify FILE</code>" in page
     assert "a&#96;b&#96;c</bdi>" in page  # a name has no commands
     assert "`" not in page.partition("<script")[0]
 

@@ -199,9 +199,11 @@ def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> N
 def test_only_a_suggested_command_is_a_fix() -> None:
     ref = Ref(SHOP, "token")
     leak = "leaked on 2026-11-29 (`fw delete x`)"
-    assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, f"{leak}; run `fw revoke y` to revoke it")) == (
+    assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, f"{leak}; run `fw secret revoke y` to revoke it")) == (
         leak,
         "revoke y",
     )
     assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, "plaintext copy in `fw delete x`.md"))[1] is None
-    assert split_fix(AttentionItem(AttentionReason.DIFFERS, ref, "differs; run `fw copy x` to share it"))[1] is None
+    assert (
+        split_fix(AttentionItem(AttentionReason.DIFFERS, ref, "differs; run `fw secret copy x` to share it"))[1] is None
+    )

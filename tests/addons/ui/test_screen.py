@@ -141,13 +141,13 @@ def test_an_entry_that_disappears() -> None:
 
 
 def test_a_locked_store_names_the_command_that_opens_it() -> None:
-    error = LockedError("the vault is locked", hint="run `fw vault unlock` to unlock it", store="vault")
+    error = LockedError("the vault is locked", hint="run `fw store unlock` to unlock it", store="vault")
     app = screen(error)
 
     async def test(pilot: Pilot[None]) -> None:
         shown = text_of(app)
         assert "the vault is locked" in shown
-        assert "$ fw vault unlock" in shown
+        assert "$ fw store unlock" in shown
 
     driven(app, test)
 

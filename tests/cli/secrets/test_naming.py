@@ -115,7 +115,7 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
     assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err
     done = command("set", "stripe-key", stdin=b"made-up")
-    assert "run `fw add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
+    assert "run `fw project add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
     assert command("add", "STRIPE_KEY").status == 0
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 

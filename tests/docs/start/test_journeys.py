@@ -129,7 +129,7 @@ def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path)
     follow(page["On the new laptop"], new, secret="made up of words")
     assert new.type("cd shop").status == 0
     assert f"port 3000, key {SECRET}\n" in new.type("fw run -- npm start").text
-    assert effort("".join(page.values()), "fw vault restore moving.age").commands == 2
+    assert effort("".join(page.values()), "fw store restore moving.age").commands == 2
 
 
 @pytest.mark.long
@@ -142,7 +142,7 @@ def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_
     follow(page[""], shell)
     assert (home / "shop" / ".env").read_text() == before
     _imported(shell)
-    assert shell.type("fw migrate --forget").status == 0
+    assert shell.type("fw secret migrate --forget").status == 0
     with (home / "shop" / ".env").open("a") as file:
         file.write("# later\n")
     follow(page["After 30 days"], shell)

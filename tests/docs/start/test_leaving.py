@@ -27,7 +27,7 @@ FILES = {
 SET_UP = (
     "(cd shop && git init -q && fw import && fw scan --install-hook && fw rotate --install-timer systemd)",
     "(cd shop && fw rotate --install-timer cron >> ~/crontab)",
-    *(f"fw migrate --secrets --replace {name}" for name in list(FILES)[:5]),
+    *(f"fw secret migrate --secrets --replace {name}" for name in list(FILES)[:5]),
     "fw import .cursor/mcp.json",
     "fw integrate git && fw integrate npm",
 )
@@ -62,7 +62,7 @@ def test_everything_is_as_it_was(machine, tmp_path, has_records):
         do(line)
     assert [name for name in FILES if read_files(home).get(name) == before[name]] == list(FILES)[-3:-1]
     if not has_records:
-        do("fw migrate --forget --all && rm -r ~/.local/share/factorywager/integrations")
+        do("fw secret migrate --forget --all && rm -r ~/.local/share/factorywager/integrations")
 
     steps = page["Give everything back"]
     listing, hooks, search = re.findall(r"```sh\n(.*)\n```", steps)

@@ -12,15 +12,15 @@ COLUMNS: Final = ("Tool", "Oldest", "Newest", "Tested with", "Store locked", "Se
 
 # What each tool does in the tests when it needs its login.
 _ASKED: Final[Mapping[str, str]] = {
-    "Next": "`loadEnvConfig`, `fw env-file --link`",
-    "Vite": "`loadEnv`, `fw env-file --link`",
+    "Next": "`loadEnvConfig`, `fw project env-file --link`",
+    "Vite": "`loadEnv`, `fw project env-file --link`",
     "Yarn": "`fw run yarn npm whoami`",
     "ansible-vault": "`ansible-vault view`",
     "aws": "`aws sts get-caller-identity`",
     "botocore": "`get_credentials`",
     "cargo": "`cargo owner --list`",
     "docker": "`docker manifest inspect`",
-    "dotenv": "`config`, `fw env-file --link`",
+    "dotenv": "`config`, `fw project env-file --link`",
     "git": "`git ls-remote`",
     "git, with a token": "`git credential fill`",
     "google-auth": "`refresh`",
@@ -31,7 +31,7 @@ _ASKED: Final[Mapping[str, str]] = {
     "pnpm before 11": "`fw run pnpm install`",
     "podman": "`podman search`",
     "poetry": "`poetry publish`",
-    "python-dotenv": "`dotenv_values`, `fw env-file --link`",
+    "python-dotenv": "`dotenv_values`, `fw project env-file --link`",
     "skopeo": "`skopeo inspect`",
     "ssh": "`ssh`, with an agent",
     "terraform": "`terraform init`",

@@ -100,7 +100,7 @@ def problems(name: str, document: Any) -> list[str]:
 
 
 def schema_file() -> str:
-    """What `factorywager schema --documents` prints."""
+    """What `factorywager project schema --documents` prints."""
     return json.dumps(build_documents_schema(), indent=2) + "\n"
 
 

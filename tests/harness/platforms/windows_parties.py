@@ -111,7 +111,7 @@ class WindowsBun(WindowsParty):
 
 
 def on_windows(wine: Wine) -> list[Party]:
-    """Everyone who can be had; ``factorywager adopt`` only reads."""
+    """Everyone who can be had; ``factorywager secret adopt`` only reads."""
     require_peers("win32-x64-msvc")
     return [
         WindowsParty(wine, "factorywager, blocking"),

@@ -234,7 +234,7 @@ def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) ->
 def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(brokered.directory)
-        project = AgentProject(Output(), parse_options(Options, ["--store", "vault"], "fw mcp"))
+        project = AgentProject(Output(), parse_options(Options, ["--store", "vault"], "fw agent mcp"))
         now = project.take_snapshot()
         listed = AgentTools(project, Mock()).list_secrets()["result"]
     assert [each["name"] for each in listed if each.get("protected")] == ["GITHUB_TOKEN"]

@@ -125,7 +125,7 @@ def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
 
 @pytest.mark.long
 def test_values_come_from_the_team_file_of_that_branch(tmp_path):
-    share = "fw team init ada; fw copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
+    share = "fw team init ada; fw secret copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
     user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""}, then=share)
     assert read_secrets(user) == {"API_TOKEN": SECRET}
     assert user.fw("set API_TOKEN --store team", OTHER).status != 0

@@ -1,4 +1,4 @@
-"""`fw edit` below a Mac's long temporary directory, with a mock of VS Code that reports the paths of its sockets."""
+"""`edit` below a Mac's long temporary directory, with a mock of VS Code that reports the paths of its sockets."""
 
 from __future__ import annotations
 

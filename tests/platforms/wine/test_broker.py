@@ -88,7 +88,7 @@ def test_a_value_that_is_stored_meanwhile_is_used_and_get_is_rejected(shop: Wind
     shop.services.value = "made-up-later-aZ93"
     before, after, out, err = _said(shop, code, LATER=shop.services.value)
     assert (before[0], "is not stored yet" in before[1], after) == (403, True, ADA)
-    assert (out, "is disabled under `factorywager run --broker`" in err) == ("", True)
+    assert (out, "is disabled under `factorywager agent run`" in err) == ("", True)
 
 
 def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsShop) -> None:
@@ -182,7 +182,7 @@ def test_failures_before_the_command_starts_leave_no_file(shop: WindowsShop) -> 
     assert (done.status, "unsupported proxy URL in HTTPS_PROXY" in done.err) == (2, True), done
     done = shop.behind("print('started')", "--contain")
     assert (done.status, done.out) == (17, b"")
-    assert "--contain is only available on Linux" in done.err
+    assert "the sandbox is only available on Linux" in done.err
     assert "WSL 2" in done.err
 
 

@@ -211,7 +211,7 @@ def test_what_is_there_or_tracked_is_never_replaced(project: CommandLine) -> Non
     assert refused.status == 12
     assert ".env is tracked by git" in refused.err
     os.mkfifo(project.directory / "pipe")
-    assert "another `fw env-file` is using the pipe" in project("env-file", "pipe").err
+    assert "another `fw project env-file` is using the pipe" in project("env-file", "pipe").err
 
 
 def test_a_mistake_is_reported_before_anything_is_served(project: CommandLine) -> None:

@@ -10,7 +10,7 @@ import pytest
 
 pytestmark = pytest.mark.long
 
-MOVE = "fw vault init --mode sealed --move-projects --yes"
+MOVE = "fw store init --mode sealed --move-projects --yes"
 VALUES = {f"API_KEY_{number}": f"Zq{number:02}Kp2Vw9x7LmT4bN8c" for number in range(20)}
 LOGIN = "protocol=https\nhost=example.com\n"
 KILL = """
@@ -160,10 +160,10 @@ def test_history_dates_and_undo_survive(mac, moves):
         mac.run(move)
     assert list_dates() == before
     mac.check_run(API_KEY_0="Newer9x7LmT4bN8cQ")
-    mac.run("fw restore API_KEY_0 1")
+    mac.run("fw secret restore API_KEY_0 1")
     code = "import factorywager, os; factorywager.load(); print(os.environ['API_KEY_0'])"
     assert mac.run(["python", "-c", code]).stdout.strip() == VALUES["API_KEY_0"]
-    assert "20 secrets" in mac.run("fw vault backup ../backup.age --sheet").stderr
+    assert "20 secrets" in mac.run("fw store backup ../backup.age --sheet").stderr
     mac.run("fw audit verify")
     mac.run("fw import --undo")
     assert VALUES["API_KEY_19"] in (mac.home / "shop" / ".env").read_text()

@@ -107,7 +107,7 @@ def test_a_project_that_was_allowed_stays_so(command: CommandLine) -> None:
 
 
 def test_a_project_that_begins_later_reads_the_file_too(command: CommandLine) -> None:
-    assert "run `fw init` to create a manifest that uses the team file" in command("team", "init", "alice").err
+    assert "run `fw project init` to create a manifest that uses the team file" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     assert command("check").status == 0

@@ -145,10 +145,10 @@ def test_a_leaked_value_is_replaced_everywhere(
     command = request.getfixturevalue(project)
     _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
     assert _read_values(command) == (NEW, NEW)
-    assert re.search(rb"fw revoke (API_TOKEN|api-token --store team)`", _succeed(command, "status").out)
+    assert re.search(rb"fw secret revoke (API_TOKEN|api-token --store team)`", _succeed(command, "status").out)
     if not store:
         _succeed(command, "revoke", "API_TOKEN", "--done")
-        assert b"fw revoke" not in _succeed(command, "status").out
+        assert b"fw secret revoke" not in _succeed(command, "status").out
 
 
 def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced: CommandLine) -> None:
@@ -295,8 +295,8 @@ def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
-        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw sync apply backup` to update it") == 1
-    assert "`fw sync plan backup` to see" in _succeed(command, "delete", "API_TOKEN").err
+        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw store sync backup` to update it") == 1
+    assert "`fw store sync --dry-run backup` to see" in _succeed(command, "delete", "API_TOKEN").err
 
 
 def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:

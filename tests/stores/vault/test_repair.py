@@ -246,11 +246,11 @@ def test_the_advice_leads_from_the_damage_to_a_vault_that_works(command: Command
     for name in ("one", "two"):
         _done(command, f"set {name}", b"made-up")
     _cut(database(_home(command)))
-    assert "fw vault repair" in _done(command, "get one", status=14)
-    assert "fw vault repair" in _done(command, "doctor", status=14)
+    assert "fw store repair" in _done(command, "get one", status=14)
+    assert "fw store repair" in _done(command, "doctor", status=14)
     said = _done(command, "vault repair", status=14)
     assert "lost: com.factorywager.cli/one" in said
-    assert "fw vault restore FILE" in said
+    assert "fw store restore FILE" in said
     advice = _done(command, "doctor", status=14)
     for name in ("one", "two"):
         line = f"fw set --store vault --service com.factorywager.cli {name}"
@@ -272,7 +272,7 @@ def test_a_vault_that_nothing_opens_is_moved_only_on_request(
         next(home.glob(pattern)).write_bytes(length * b"x")
     said = command("vault", "repair")
     assert said.status in (7, 14)
-    assert "fw vault repair --start-anew" in said.err
+    assert "fw store repair --start-anew" in said.err
     assert database(home).read_bytes() == content
     _done(command, "vault repair --start-anew", status=14)
     assert content in [path.read_bytes() for path in (home / "damaged").iterdir()]
@@ -320,7 +320,7 @@ def test_records_that_are_damaged_are_repaired_too(command: CommandLine) -> None
     _done(command, "rotate one --driver generated")
     _cut(database(_home(command) / "rotations/vault"))
     for line in ("rotate --status", "doctor"):
-        assert "fw vault repair" in _done(command, line, status=14)
+        assert "fw store repair" in _done(command, line, status=14)
     assert "rotations/vault: lost" in _done(command, "vault repair", status=14)
     _done(command, "rotate --status")
     _done(command, "doctor")

@@ -75,4 +75,4 @@ def _format_reinstall(timer: InstalledTimer) -> str:
     """The command keeps the timer's keys, so the printed recovery sheet stays valid."""
     settings = [f"{name}={shlex.quote(text)}" for name, text in timer.environment.items()]
     options = [word for word in timer.words if word.startswith(("--store=", "--to=", "--keep="))]
-    return " ".join([*settings, shlex.join(["fw", "vault", "backup", timer.directory, *options, "--install-timer"])])
+    return " ".join([*settings, shlex.join(["fw", "store", "backup", timer.directory, *options, "--install-timer"])])

@@ -1,4 +1,4 @@
-"""Benchmarks: the measurement code shared by `fw bench` and the project's own `benchmarks/`.
+"""Benchmarks: the measurement code shared by `fw store bench` and the project's own `benchmarks/`.
 
 measure.py   cases, interleaved rounds and statistics
 cases.py     `CaseSet`, a collection of cases, and `Bench`, which measures one store

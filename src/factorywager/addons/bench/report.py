@@ -29,7 +29,7 @@ def build_document(
     Args:
         version: this library's version.
         store: the name of the store that was measured.
-        goals: what the project's own benchmarks judge; none in `factorywager bench`.
+        goals: what the project's own benchmarks judge; none in `factorywager store bench`.
     """
     return {
         "version": version,

@@ -1,4 +1,4 @@
-"""`BlockedHosts`: records the servers that a command was kept from, for `fw rule list` and for the end of the run.
+"""`BlockedHosts`: records the blocked servers, for `fw agent rule list` and for the summary of a run.
 
 A host name is text that the command chose, so it is limited in length and number, and secrets are removed from it.
 """

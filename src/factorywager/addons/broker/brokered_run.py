@@ -1,4 +1,4 @@
-"""`fw run --broker`: the command gets placeholders, and the broker replaces them in its requests."""
+"""`fw agent run`: the command gets placeholders, and the broker replaces them in its requests."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ class BrokeredRun:
     def __init__(self, session: Session, options: Options) -> None:
         if has_broker_address():
             raise ArgumentValueError(
-                "already running under `fw run --broker`",
-                hint="remove --broker; the command will inherit the placeholders",
+                "already running under `fw agent run`",
+                hint="start the command directly; it will inherit the placeholders",
             )
         self._session = session
         self._options = options
@@ -200,7 +200,7 @@ class BrokeredRun:
         if self._sandbox is None and sys.platform != "win32":
             environment = avoid_multiplexers(environment, os.path.dirname(answer.file))
             warnings += [
-                f"{program} can read real secrets from {path}; stop the `fw env-file` that serves it"
+                f"{program} can read real secrets from {path}; stop the `fw project env-file` that serves it"
                 for path in find_unguarded_files([get_current_directory(), self._project.root])
             ]
         for variable, placeholder in self._placeholders.items():
@@ -321,7 +321,7 @@ class BrokeredRun:
         if left:
             verb, it, value = ("has", "it", "value") if len(left) == 1 else ("have", "them", "values")
             options = " ".join(f"--give {name}" for name in left)
-            added = f"run `fw rule add {self._without_rule[0]}` to add one, or " if self._without_rule else ""
+            added = f"run `fw agent rule add {self._without_rule[0]}` to add one, or " if self._without_rule else ""
             notes.append(
                 f"{program} does not get {_join_names(left)}, which {verb} no rule; {added}use `{options}` to pass the "
                 f"real {value}"
@@ -336,7 +336,7 @@ class BrokeredRun:
         for text in warnings:
             warn_once(output, text)
         if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark=True):
-            remedy = "; add `--contain` to prevent that" if sys.platform == "linux" else ""
+            remedy = "; use `fw agent run --sandbox` to prevent that" if sys.platform == "linux" else ""
             output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")
 
 

@@ -105,7 +105,7 @@ def format_rule_command(name: str, rule: str) -> str:
     The user pastes it into another terminal, so `quote_argument`, which looks at this process's shell, does not fit.
     """
     if os.name != "nt":
-        return f"fw rule add {name} {quote(rule)}"
+        return f"fw agent rule add {name} {quote(rule)}"
     return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'
 
 

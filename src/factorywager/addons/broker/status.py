@@ -1,7 +1,8 @@
-"""`ReportingBroker`: tells `fw mcp` which project the broker serves, and which of its secrets are stored.
+"""`ReportingBroker`: tells `fw agent mcp` which project the broker serves, and which of its secrets are stored.
 
-Behind the broker, `fw mcp` has only placeholders, and in the sandbox it cannot reach the store.  It asks with a CONNECT
-request for `broker_status.STATUS_TARGET`, which needs the session's password.  The response has no secret's value.
+Behind the broker, `fw agent mcp` has only placeholders, and in the sandbox it cannot reach the store.  It asks with a
+CONNECT request for `broker_status.STATUS_TARGET`, which needs the session's password.  The response has no secret's
+value.
 """
 
 from __future__ import annotations

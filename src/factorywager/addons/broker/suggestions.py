@@ -1,4 +1,4 @@
-"""What `fw rule add` suggests for a value, and what `fw rule` says about clients that need a setting."""
+"""What `fw agent rule add` suggests for a value, and what `fw agent rule` says about clients that need a setting."""
 
 from __future__ import annotations
 

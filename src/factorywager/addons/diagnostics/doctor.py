@@ -155,8 +155,8 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         leftovers_note = f"; {', '.join(left)} may contain plaintext secrets" if left else ""
         short_id = journal.identity[-8:]
         hint = (
-            f"run `fw migrate --resume --run {short_id}` to finish it, "
-            f"or `fw migrate --undo --run {short_id}` to undo it"
+            f"run `fw secret migrate --resume --run {short_id}` to finish it, "
+            f"or `fw secret migrate --undo --run {short_id}` to undo it"
         )
         found.append(Diagnosis("problem", short_id, f"a migration of {files} was interrupted{leftovers_note}", hint))
     done = len(journals) - len(found)
@@ -384,8 +384,8 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
     )
     backup = quote_argument(os.path.join(default_home(settings), "merge.age"))
     steps = (
-        f"fw vault backup --store vault --force {backup}",
-        f"fw vault restore --store {keyring} {backup}",
+        f"fw store backup --store vault --force {backup}",
+        f"fw store restore --store {keyring} {backup}",
         format_default_command(keyring, settings),
     )
     hint = f"to copy the vault's secrets to the keyring and always use that, run `{chain_commands(*steps)}`"

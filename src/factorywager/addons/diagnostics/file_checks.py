@@ -52,7 +52,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
             (trust.list_damaged_records(), "then run `fw allow` in the project directory to recreate it"),
             (
                 folder_services.list_damaged_records(),
-                "then run `fw init` in the project directory to create a manifest",
+                "then run `fw project init` in the project directory to create a manifest",
             ),
         )
         for path in damaged

@@ -158,5 +158,7 @@ def _prepare_directory(path: str) -> None:
     with socket.socket(socket.AF_UNIX) as probe:
         probe.setblocking(False)
         if not stat.S_ISSOCK(os.lstat(path).st_mode) or probe.connect_ex(path) != errno.ECONNREFUSED:
-            raise ConflictError(f"{path} is in use", hint="stop the other `fw forward`, or use another directory")
+            raise ConflictError(
+                f"{path} is in use", hint="stop the other `fw project forward`, or use another directory"
+            )
     discard(path)

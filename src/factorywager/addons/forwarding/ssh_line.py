@@ -35,7 +35,7 @@ _WRAPPER: Final = (
 
 
 class SshArguments(NamedTuple):
-    """The arguments of `fw ssh`, split into fw's options, ssh's options, the host and the command.
+    """The arguments of `fw project ssh`, split into fw's options, ssh's options, the host and the command.
 
     Attributes:
         own: the long options, which are fw's, since ssh has none.
@@ -101,7 +101,7 @@ def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig |
     for letter in line.letters:
         if letter in _WITHOUT_SESSION:
             raise ArgumentValueError(
-                f"ssh's option -{letter} cannot be used: `fw ssh` needs a shell or a command in the foreground",
+                f"ssh's option -{letter} cannot be used: `fw project ssh` needs a shell or a command in the foreground",
                 hint="remove the option, or use plain `ssh`",
             )
     try:

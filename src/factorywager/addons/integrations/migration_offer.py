@@ -1,4 +1,4 @@
-"""Set up a credential helper for `fw migrate`, in place of references that a tool could not resolve."""
+"""Set up a credential helper for `fw secret migrate`, in place of references that a tool could not resolve."""
 
 from __future__ import annotations
 

@@ -55,7 +55,7 @@ def reject_changes() -> None:
     Raises:
         AccessDeniedError: always.
     """
-    raise AccessDeniedError("credentials cannot be stored or deleted under `fw run --broker`", hint=OUTSIDE_BROKER_HINT)
+    raise AccessDeniedError("credentials cannot be stored or deleted under `fw agent run`", hint=OUTSIDE_BROKER_HINT)
 
 
 def swap_for_placeholder(

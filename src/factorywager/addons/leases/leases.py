@@ -188,4 +188,4 @@ def _now() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-_CLEANUP_HINT: Final = "run `fw lease cleanup` to try again (the next `fw run` also does)"
+_CLEANUP_HINT: Final = "run `fw store lease cleanup` to try again (the next `fw run` also does)"

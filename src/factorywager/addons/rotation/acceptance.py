@@ -34,6 +34,6 @@ def check_new_values(operations: Operations, service: str, values: Mapping[str, 
     Raises:
         TooLongError: there is one.
     """
-    hint = "move the secret to a store without this limit, then rotate it: `fw rename NAME --to-store vault`"
+    hint = "move the secret to a store without this limit, then rotate it: `fw secret move NAME --to-store vault`"
     entries = [PlannedEntry(f"the new value of {name}", Ref(service, name), value) for name, value in values.items()]
     return require_fit(operations, entries, lambda *_: hint)

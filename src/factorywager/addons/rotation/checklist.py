@@ -1,7 +1,7 @@
 """`Checklist`: the secrets to replace after an incident, and the progress of each.
 
 Starting a checklist records every value as leaked. Progress is then read from the leak records, so `fw set`,
-`fw rotate` and `fw revoke` count too, and a killed command loses none of it.
+`fw rotate` and `fw secret revoke` count too, and a killed command loses none of it.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Checklist:
         for ref, mark in sorted(self._marks.items()):
             if mark == "done" or mark == "ignored":  # noqa: PLR1714 - mypy narrows only this form
                 steps[ref] = mark
-            elif mark == "unrecorded" or ref not in found:  # `fw purge` removes the records
+            elif mark == "unrecorded" or ref not in found:  # `fw secret purge` removes the records
                 steps[ref] = "replace" if (yield from self._operations.exists(ref)) else "revoke"
             elif valid := [leak for leak in found[ref] if not leak.is_revoked]:
                 steps[ref] = "replace" if any(leak.is_open for leak in valid) else "revoke"

@@ -94,7 +94,7 @@ def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None
             else f"the secret has no credential field named {member}",
             hint=f"choose one of: {_join_names(part.name for part in inner)}"
             if inner
-            else "run `fw edit NAME` to view or change the whole value",
+            else "run `fw secret edit NAME` to view or change the whole value",
         )
     if len({part.text for part in found}) > 1:
         raise ambiguous_secret_error([part.name for part in found])

@@ -69,30 +69,27 @@ class Sandbox:
         self._mounts = Mounts()
 
     @classmethod
-    def start(cls, option: str = "--contain") -> Sandbox:
+    def start(cls) -> Sandbox:
         """Find bubblewrap and create the network.  Call this before any secret is read into this process.
-
-        Args:
-            option: the option of `fw run` that asks for it, for error messages.
 
         Raises:
             PlatformError: this system has no bubblewrap, or does not let it work.
         """
         if sys.platform != "linux":
             raise PlatformError(
-                "--contain is only available on Linux",
-                hint="use --broker without --contain: the command gets placeholders, but is not sandboxed; "
+                "the sandbox is only available on Linux",
+                hint="use `fw agent run` without --sandbox: the command gets placeholders, but is not sandboxed; "
                 f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         try:
             bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
         except PlatformError:
             raise PlatformError(
-                f"{option} requires bubblewrap, which is not installed",
-                hint=f"install it (for example, `apt install bubblewrap`), or run without {option}",
+                "the sandbox requires bubblewrap, which is not installed",
+                hint="install it (for example, `apt install bubblewrap`), or run without the sandbox",
             ) from None
         trial = [bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"]
-        return cls(bubblewrap, PrivateNetwork(trial, option))
+        return cls(bubblewrap, PrivateNetwork(trial))
 
     def plan_mounts(self, project: Project, command: Sequence[str]) -> list[str]:
         """Find what the command will see, and return warnings for the user.
@@ -107,7 +104,7 @@ class Sandbox:
         if is_within(home, project.root):
             raise ArgumentValueError(
                 f"cannot sandbox the project in {project.root}: it contains your whole home directory",
-                hint="move the project to its own directory, or run without --contain",
+                hint="move the project to its own directory, or run without the sandbox",
             )
         self._mounts = Mounts()
         workspace = Workspace(self._mounts, project.root, project.present)

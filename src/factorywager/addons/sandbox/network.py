@@ -67,7 +67,7 @@ def summarize_network(sockets: NetworkSockets, *, suggests_rules: bool = True) -
         warnings.append(f"the sandbox blocked {server}" + (f"; to allow it, run: {command}" if command else ""))
     if (count := len(report["blocked"]) - _MAX_SHOWN) > 0:
         more = f"{'over ' if report['more'] else ''}{format_count(count, 'more host')}"
-        warnings.append(f"the sandbox blocked {more}; run `fw rule list` to see them")
+        warnings.append(f"the sandbox blocked {more}; run `fw agent rule list` to see them")
     warnings += [
         f"localhost:{port} was not forwarded: the port was in use in the sandbox, or `hosts` has more than "
         f"{MAX_PORTS} local ports"

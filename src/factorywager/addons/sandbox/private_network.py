@@ -35,7 +35,6 @@ class PrivateNetwork:
 
     Args:
         trial: a command that must work in the network; its first word is a path.  See `wait_for_trial`.
-        option: of `fw run`, for the hint of an error.
 
     Attributes:
         sockets: through which it is served.
@@ -49,11 +48,10 @@ class PrivateNetwork:
     _channel: socket.socket
     _output: bytes
     _child: int
-    _option: str
     sockets: NetworkSockets
     link: socket.socket
 
-    def __init__(self, trial: Sequence[str], option: str) -> None:
+    def __init__(self, trial: Sequence[str]) -> None:
         if sys.platform == "win32":
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
@@ -64,7 +62,6 @@ class PrivateNetwork:
         from ...system.supervision.child import fork_child
         from ..broker.network_sockets import MAX_DESCRIPTORS, NetworkSockets
 
-        self._option = option
         self._channel, theirs = socket.socketpair()
         with theirs:
             self._child = fork_child(lambda: _make(theirs, trial))
@@ -99,7 +96,7 @@ class PrivateNetwork:
         reason = self._output.decode(errors="replace").strip().partition("\n")[0]
         raise PlatformError(
             f"cannot create the sandbox: {reason or f'the setup process exited with status {status}'}",
-            hint=f"enable user namespaces on this system (or for this container), or run without {self._option}",
+            hint="enable user namespaces on this system (or for this container), or run without the sandbox",
         )
 
     def inside(self, bubblewrap: Sequence[str], program: Program, links: Sequence[str] = ()) -> Program:

@@ -59,7 +59,7 @@ class SandboxedRun(BrokeredRun):
             from . import Sandbox
 
             try:
-                self._sandbox = Sandbox.start("--sandbox")
+                self._sandbox = Sandbox.start()
             except PlatformError:
                 self._broker.close()
                 raise
@@ -162,7 +162,7 @@ def _check_options(options: Options) -> None:
         )
     if is_behind_broker():
         raise ArgumentValueError(
-            "--sandbox cannot be used under `fw run --broker` or in another sandbox", hint="run it in another terminal"
+            "--sandbox cannot be used under `fw agent run` or in another sandbox", hint="run it in another terminal"
         )
 
 

@@ -88,7 +88,7 @@ def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     if "signature" in proof:
         yield _line("seal", f"Seal {proof['seal']}, signed with key {proof['signer']}")
         yield _line(
-            "seal", "Verify with `fw prove --verify FILE`. Without access to the store, add `--key PUBLIC-KEY`."
+            "seal", "Verify with `fw audit prove --verify FILE`. Without access to the store, add `--key PUBLIC-KEY`."
         )
 
 

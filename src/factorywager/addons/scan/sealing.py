@@ -39,7 +39,7 @@ _FIRST_SIGNED_FORMAT: Final = 3  # the first format with signatures
 
 _LEGACY_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
 
-_HINT: Final = "pass a report created by `fw prove`"
+_HINT: Final = "pass a report created by `fw audit prove`"
 _REPORT: Final = FileKind("a report", 64 << 20, FileErrors(hints={NotFoundError: _HINT}), _HINT)
 _TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
@@ -198,7 +198,7 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
         raise AuthenticationError(
             "the page's seal does not match: the embedded report is authentic, but the visible text may have been "
             "modified",
-            hint="run `fw prove --html` to create a new report",
+            hint="run `fw audit prove --html` to create a new report",
         )
 
 
@@ -262,8 +262,9 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
         signatures = (_extract_signature(report),) if report["format"] >= _FIRST_SIGNED_FORMAT else ()
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
         raise CorruptError(
-            f"{name}: not a sealed or signed `fw prove` report",
-            hint="create one with `fw prove --json` or `--html`; to sign text reports, run `fw prove --public-key` "
+            f"{name}: not a sealed or signed `fw audit prove` report",
+            hint="create one with `fw audit prove --json` or `--html`; to sign text reports, run "
+            "`fw audit prove --public-key` "
             "first",
         ) from None
     if carried is not None:
@@ -271,7 +272,7 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
     if signatures and raw not in (printed := _format_json(report), printed + b"\n"):
         raise CorruptError(
             f"{name}: this report was reformatted (its whitespace or escapes changed)",
-            hint="verify the file exactly as `fw prove --json` printed it",
+            hint="verify the file exactly as `fw audit prove --json` printed it",
         )
     return SealedReport(title, report, signatures)
 

@@ -167,7 +167,7 @@ def resolve_conflicts(
     for name in (*{*consent.here}, *{*consent.there}, *{*consent.newer}):
         if name not in known:
             near = suggest_name(name, known)
-            hint = f"did you mean `{near}`?" if near else "run `fw sync plan` to see the conflicts"
+            hint = f"did you mean `{near}`?" if near else "run `fw store sync --dry-run` to see the conflicts"
             raise ArgumentValueError(f"no secret named {name!r} in either store", hint=hint)
         if name in seen:
             raise ArgumentValueError(f"{name!r} was passed to more than one of --here, --there and --newer")

@@ -409,4 +409,4 @@ def _attach_revision(state: SideState, revision: str | None, known: SideState | 
 
 
 def _advise(*_: object) -> str:
-    return "move it out of the synced service with `fw rename NAME --to-service SERVICE`, or shorten it"
+    return "move it out of the synced service with `fw secret move NAME --to-service SERVICE`, or shorten it"

@@ -159,7 +159,8 @@ class Syncer:
             for journal in journals:
                 if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
                     raise ConflictError(
-                        "the last `fw sync undo` was interrupted", hint="run `fw sync undo` again to finish it"
+                        "the last `fw store sync --undo` was interrupted",
+                        hint="run `fw store sync --undo` again to finish it",
                     )
                 if journal.unfinished:  # what it did not do is planned again
                     yield from writer.set_stage(journal, Stage.DONE)
@@ -168,7 +169,7 @@ class Syncer:
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
                     "the plan is out of date: secrets have changed since it was created",
-                    hint="run `fw sync plan` to review the current changes",
+                    hint="run `fw store sync --dry-run` to review the current changes",
                 )
             agree(plan)
             yield from self._begin(base, plan, comparison)
@@ -409,11 +410,11 @@ class Syncer:
 def _require_undoable(latest: Journal[AppliedChange] | None, aborted_at: int | None) -> Journal[AppliedChange]:
     """Return the latest run, unless a later one was aborted before it changed anything."""
     if latest is None:
-        raise NotFoundError("no sync to undo", hint="run `fw sync status` to see the last sync")
+        raise NotFoundError("no sync to undo", hint="run `fw store sync --status` to see the last sync")
     if aborted_at is not None:
         raise NotFoundError(
             f"nothing to undo: the sync from {_format_time(aborted_at)} was interrupted before it changed anything",
-            hint=f"run `fw sync undo` again to undo the earlier sync from {_format_time(latest.begun)}",
+            hint=f"run `fw store sync --undo` again to undo the earlier sync from {_format_time(latest.begun)}",
         )
     return latest
 

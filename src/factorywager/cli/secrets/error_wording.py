@@ -60,7 +60,7 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
     stored = list_quietly(session) if error.store == session.store else None
     if stored is not None and ref in stored and rest.startswith(_OR_IT):
-        error.hint = f"run `fw history {format_command_argument(session, ref)}` to see its versions"
+        error.hint = f"run `fw secret history {format_command_argument(session, ref)}` to see its versions"
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
         return
     if stored is not None and rest.startswith(_OR_IT):
@@ -81,7 +81,7 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
 
 def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequence[Ref] | None) -> None:
     if session.command == "restore" and identify_token(ref.name) is None and _may_be_backup(ref.name):
-        error.hint = f"to restore a backup file, run `fw vault restore {quote_argument(ref.name)}`"
+        error.hint = f"to restore a backup file, run `fw store restore {quote_argument(ref.name)}`"
         return
     if ref.service not in session.services or error.store != session.store:
         return

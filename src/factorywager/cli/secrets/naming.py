@@ -17,6 +17,7 @@ from ...model import Ref
 from ...model.ref import entry_name, format_ref_arguments, is_variable
 from ...project.location import get_current_directory, may_have_project
 from ..project import current
+from ..registry import get_display_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -386,7 +387,7 @@ def format_command(session: Session, command: str, store: str, ref: Ref) -> str:
     from ...model.shell import quote_argument
 
     option = session.store_option if store == session.store else f" --store {quote_argument(store)}"
-    return f"fw {command}{option} {format_ref_arguments(ref)}"
+    return f"fw {get_display_name(command)}{option} {format_ref_arguments(ref)}"
 
 
 def find_declared_variable(session: Session, ref: Ref) -> str | None:

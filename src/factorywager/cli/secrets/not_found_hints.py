@@ -45,7 +45,7 @@ def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
         foreign := next((each for each in list_foreign_entries(session) if each.name == error.name), None)
     ) is not None:
         entry = format_ref_arguments(Ref(foreign.service, foreign.name))
-        error.hint = f"{foreign.writer} has an entry with this name; run `fw adopt {entry}` to copy it"
+        error.hint = f"{foreign.writer} has an entry with this name; run `fw secret adopt {entry}` to copy it"
 
 
 def find_legacy_service(session: Session) -> str | None:

@@ -66,7 +66,9 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
         if _is_imported(session, file):
             advice = f"to restore the file, undo the project's imports with `fw import --undo --all{store}`"
         else:
-            advice = f"to restore the file, undo the whole migration with `fw migrate --undo --run {run[-8:]}{store}`"
+            advice = (
+                f"to restore the file, undo the whole migration with `fw secret migrate --undo --run {run[-8:]}{store}`"
+            )
         session.output.warning(f"{file} refers to {ref}; {advice}{' (not possible after a purge)' if purging else ''}")
 
 

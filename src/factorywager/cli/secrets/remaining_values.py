@@ -55,7 +55,8 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
                 session.output.warning(f"`fw run` still takes {used.variable} from {where}; {advice}")
             elif used is None:
                 session.output.warning(
-                    f"`fw run` does not read {ref} here; run `fw explain {declaration.variable}` to see where it looks"
+                    f"`fw run` does not read {ref} here; run `fw project explain {declaration.variable}` to see where "
+                    f"it looks"
                 )
         if (variable := naming.find_variable(session, ref)) is not None and (
             apps := [os.path.relpath(each.directory) for each in naming.list_members(session, variable)]

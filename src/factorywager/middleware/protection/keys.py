@@ -32,7 +32,7 @@ SHEET: Final = "sheet"
 PLUGIN: Final = "plugin"
 IDENTITY: Final = "identity"
 
-_RESTORE: Final = "restore it with `fw vault restore FILE`, or delete the protected secrets and store new values"
+_RESTORE: Final = "restore it with `fw store restore FILE`, or delete the protected secrets and store new values"
 
 
 class UnlockOption(NamedTuple):

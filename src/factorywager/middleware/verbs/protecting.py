@@ -63,7 +63,7 @@ def encode_values(
     if already_encrypted and not operations.uses_stored_form:
         raise ArgumentValueError(
             "the value is the encrypted form of a protected secret",
-            hint="use `fw copy` to copy a protected secret",
+            hint="use `fw secret copy` to copy a protected secret",
         )
     if already_encrypted and not operations.caller.rehearsing:
         mark_store(store.name)

@@ -225,8 +225,8 @@ def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> lis
 
 def _advise_declaring(manifest: Manifest) -> str:
     if manifest.dotenvs:
-        return "run `fw add NAME` to declare a secret; add other settings to .env or .env.example"
-    return "run `fw add NAME` to declare each variable"
+        return "run `fw project add NAME` to declare a secret; add other settings to .env or .env.example"
+    return "run `fw project add NAME` to declare each variable"
 
 
 def _find_manifest_directory(session: Session) -> str:

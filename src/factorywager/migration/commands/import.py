@@ -14,7 +14,7 @@ For an MCP configuration file, such as `.mcp.json` or `~/.codex/config.toml`, it
 that server's command in `fw run`.
 
 `--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
-`import` is the same as `fw migrate --replace --declare`.
+`import` is the same as `fw secret migrate --replace --declare`.
 """
 
 # ruff: noqa: N999 - the registry imports it by the command's name

@@ -2,7 +2,7 @@
 
 Variables are collected from `.env` files and their examples, Compose files, the configuration of direnv, secretspec,
 fnox and varlock, and the source code under the current directory. Types are guessed from the values, but no value is
-copied. If `fw migrate --replace` replaced a value with a reference, the secret is looked up in that reference's
+copied. If `fw secret migrate --replace` replaced a value with a reference, the secret is looked up in that reference's
 service.
 
 To move the secrets out of an existing `.env` file and keep your dotenv loader, use `fw import` instead.
@@ -58,9 +58,9 @@ def run(session: Session, options: Options) -> Result[Initialized]:
     ManifestChange(draft.path, None, draft.text.encode()).write(dry_run=options.dry_run)
     if draft.service == DEFAULT_SERVICE and not session.has_named_service:
         session.output.warning(
-            f"`fw migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "
+            f"`fw secret migrate` stored this directory's secrets in the shared service {DEFAULT_SERVICE}, where other "
             f"projects can overwrite them. To give the project its own service, delete factorywager.toml, then run "
-            f"`fw migrate --undo` and `fw import`"
+            f"`fw secret migrate --undo` and `fw import`"
         )
     return _build_result(
         draft,
@@ -212,7 +212,7 @@ def _advise_storing(files: Sequence[str]) -> list[str]:
     others = (file for file in files if file not in dotenvs)
     return [
         f"Review the file, then run {first}.",
-        *(f"To store the secrets in {file}, run `fw migrate {quote_argument(file)}`." for file in others),
+        *(f"To store the secrets in {file}, run `fw secret migrate {quote_argument(file)}`." for file in others),
     ]
 
 

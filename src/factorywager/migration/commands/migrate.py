@@ -130,7 +130,7 @@ class Options(DryRunOptions):
     keep: bool = flag("--keep", help="leave the files unchanged (default)")
     blank: bool = flag("--blank", help="remove the migrated values from the files")
     replace: bool = flag("--replace", help="replace the migrated values in the files with references (fw://…)")
-    declare: bool = flag("--declare", help="also declare the variables in factorywager.toml, as `fw init` does")
+    declare: bool = flag("--declare", help="also declare the variables in factorywager.toml, as `fw project init` does")
     resume: bool = flag("--resume", help="continue an interrupted migration")
     undo: bool = flag("--undo", help="undo the latest migration")
     forget: bool = flag("--forget", help="delete the encrypted backups that are kept for --undo")
@@ -416,7 +416,10 @@ def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile
     from ...project.sops_decryption import decrypt_file
 
     quoted_name = quote_argument(source.given or "")
-    hint = f"run `fw import {quoted_name}` to set up the project, or `fw migrate {quoted_name}` to only copy the values"
+    hint = (
+        f"run `fw import {quoted_name}` to set up the project, "
+        f"or `fw secret migrate {quoted_name}` to only copy the values"
+    )
     if options.declare:  # the manifest's draft could quote a decrypted setting
         session.output.warning(f"{source.given} is encrypted with sops, and --declare does not decrypt it; {hint}")
         return source

@@ -250,12 +250,12 @@ class MigrateReport:
         if not self._start_advice:
             return "Tools that used them must now read from the store."
         first = self._start_advice[0]
-        return first.command() if first.has_project else f"Run `fw init` first. {first.command()}"
+        return first.command() if first.has_project else f"Run `fw project init` first. {first.command()}"
 
     def _format_undo_command(self, journal: Journal[FileNote]) -> str:
         """The command that undoes a migration from the current folder."""
         is_here = belongs_to_folder(journal, get_real_cwd())
-        words = ["fw import --undo" if self._session.command == "import" and is_here else "fw migrate --undo"]
+        words = ["fw import --undo" if self._session.command == "import" and is_here else "fw secret migrate --undo"]
         if not is_here:
             words.append(f"--run {journal.identity[-8:]}")
         if not any(file.path for file in journal.items):

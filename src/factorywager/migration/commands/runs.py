@@ -136,8 +136,8 @@ def describe_interrupted(journal: Journal[FileNote]) -> str:
     drafts = list_remaining_drafts(journal)
     note = f" ({', '.join(drafts)} may contain plaintext secrets)" if drafts else ""
     return (
-        f"a migration of {files} was interrupted{note}; finish it with `fw migrate --resume --run "
-        f"{format_short_id(journal)}`, or undo it with `fw migrate --undo --run {format_short_id(journal)}`"
+        f"a migration of {files} was interrupted{note}; finish it with `fw secret migrate --resume --run "
+        f"{format_short_id(journal)}`, or undo it with `fw secret migrate --undo --run {format_short_id(journal)}`"
     )
 
 

@@ -97,10 +97,10 @@ class StartAdvice(NamedTuple):
         if len(lines) > _MAX_LINES:
             yield f"  and {len(lines) - _MAX_LINES} more (use --json to see all)"
         if any(SERVED_FILE in each.line for each in lines[:_MAX_LINES]):
-            yield f"Keep `fw env-file {SERVED_FILE}` running to provide that file."
+            yield f"Keep `fw project env-file {SERVED_FILE}` running to provide that file."
         if self.undeclared:
             names = ", ".join(self.undeclared)
-            yield f"Not declared in factorywager.toml: {names}. Run `fw add {self.undeclared[0]}` to declare it."
+            yield f"Not declared in factorywager.toml: {names}. Run `fw project add {self.undeclared[0]}`."
 
     def document(self) -> list[StartToChange]:
         return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]

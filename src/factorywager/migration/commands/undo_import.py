@@ -210,7 +210,7 @@ def _ask_or_fail(
         return MigrationSelector(run=ask_for_migration(session, journals)).select(journals)[0]
     raise NotFoundError(
         "no import to undo in this project",
-        hint="run `fw migrate --list` to see imports in other folders, or `fw list` to see the stored secrets",
+        hint="run `fw secret migrate --list` to see imports in other folders, or `fw list` to see the stored secrets",
     )
 
 

@@ -84,7 +84,7 @@ def require_flat(file: DecryptedFile) -> ValueFile:
         raise ArgumentValueError(
             f"cannot import {filename}: it has nested values, sections or several documents, which are not environment "
             f"variables",
-            hint=f"run `fw migrate {quote_argument(filename)}` to copy its values to the store",
+            hint=f"run `fw secret migrate {quote_argument(filename)}` to copy its values to the store",
         )
     return file.source
 

@@ -93,7 +93,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
     raise NotFoundError(
         "no .env or .env.local found in this folder",
         hint="run this in your project's folder, or specify a file with `fw import FILE`; to read environment "
-        "variables, run `fw migrate --from-env`",
+        "variables, run `fw secret migrate --from-env`",
     )
 
 

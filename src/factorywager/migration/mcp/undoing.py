@@ -34,7 +34,8 @@ def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> by
     if values.keys() - {each.text for each in list_references(current)}:
         raise ConflictError(
             f"{file.title} no longer refers to every imported secret; nothing was undone",
-            hint="run `fw migrate --forget FILE`, then `fw import --undo --all FILE` to write back the remaining ones",
+            hint="run `fw secret migrate --forget FILE`, then `fw import --undo --all FILE` to write back the "
+            "remaining ones",
         )
     return restore_values(current, values).encode(now)
 

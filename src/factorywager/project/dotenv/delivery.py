@@ -423,7 +423,7 @@ class DotenvDelivery:
         if skipped is not None:
             skipped += [name for name, each in outcomes.items() if each.is_protected]
             outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
-            if resolver.operations.name == FORWARDED:  # `fw ssh` has named what it holds back
+            if resolver.operations.name == FORWARDED:  # `fw project ssh` has named what it holds back
                 outcomes = {name: each for name, each in outcomes.items() if each.status is not ValueStatus.FAILED}
         in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
         try:

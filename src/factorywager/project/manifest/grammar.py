@@ -110,7 +110,7 @@ SECRET: Final = {
     "from": ManifestKey("text", "read the value from an entry that another tool uses, such as git:https://github.com"),
     "chain": ManifestKey("chain", "sources to search, in order"),
     "deliver": ManifestKey("text", "how the value may be passed to commands", tuple(DELIVERIES)),
-    "requests": ManifestKey("requests", "requests to which the broker (`fw run --broker`) may add the value"),
+    "requests": ManifestKey("requests", "requests to which the broker (`fw agent run`) may add the value"),
     "as": ManifestKey("table", "pass the value in a temporary file instead of an environment variable", table=AS_FILE),
     "encoding": ManifestKey("text", "encoding to decode the stored value from", ENCODINGS),
     "line": ManifestKey("integer", "use only this line of the stored value, starting at 1"),
@@ -262,8 +262,7 @@ AGENTS: Final = {
     "hosts": ManifestKey("hosts", "additional hosts that the agent may connect to, without any secret"),
     "files": ManifestKey(
         "texts",
-        "extra files and directories available in the sandbox (`--contain`), such as ~/.cache; append `:ro` for "
-        "read-only",
+        "extra files and directories available in the agent's sandbox, such as ~/.cache; append `:ro` for read-only",
     ),
 }
 
@@ -327,7 +326,7 @@ ROOT: Final = {
     "sync": ManifestKey("table", "remotes that `fw sync` keeps in sync with your store", table=SYNC, each=True),
     "commands": ManifestKey("table", "named commands, started with `fw run @NAME`", table=COMMAND, each=True),
     "agents": ManifestKey(
-        "table", "settings for coding agents and other commands started with `fw run --broker`", table=AGENTS
+        "table", "settings for coding agents and other commands started with `fw agent run`", table=AGENTS
     ),
 }
 

@@ -117,7 +117,7 @@ def reject_existing_manifest(directory: str) -> None:
         table = f"a [{'.'.join(existing.below)}] table in " if existing.below else ""
         raise ConflictError(
             f"{directory} already has {table}{PYPROJECT if existing.below else MANIFEST_NAME}",
-            hint="run `fw add NAME` to declare a variable, or `fw check --code` to find undeclared ones",
+            hint="run `fw project add NAME` to declare a variable, or `fw check --code` to find undeclared ones",
         )
 
 

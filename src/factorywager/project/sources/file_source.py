@@ -13,7 +13,9 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 _MAX_BYTES: Final = 1 << 24  # bytes
-_HINT: Final = "decrypt it with its own tool in a `command` source, or run `fw migrate` to move the values to the store"
+_HINT: Final = (
+    "decrypt it with its own tool in a `command` source, or run `fw secret migrate` to move the values to the store"
+)
 
 
 class FileSource:

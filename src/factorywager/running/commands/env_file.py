@@ -49,7 +49,8 @@ class Options(ScopedOptions):
 def run(session: Session, options: Options) -> Result[None]:
     if sys.platform == "win32":
         raise PlatformError(
-            "`fw env-file` is not supported on Windows, which cannot create a named pipe in a project directory",
+            "`fw project env-file` is not supported on Windows, which cannot create a named pipe in a project "
+            "directory",
             hint="use `fw run -- COMMAND`; if the command needs a file, declare the variable with `as = { file = "
             '"NAME" }`',
         )
@@ -183,8 +184,8 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announc
         except OSError:
             return  # it is removed
         if is_read_under_broker(reader):
-            session.output.note(f"a command under `fw run --broker` opened {options.path}, and was given no values")
-            _write_to_reader(reader, b"# No values under `fw run --broker`. Use the placeholders in the environment.\n")
+            session.output.note(f"a command under `fw agent run` opened {options.path}, and was given no values")
+            _write_to_reader(reader, b"# No values under `fw agent run`. Use the placeholders in the environment.\n")
             continue
         try:
             text, remarks, _ = _take_snapshot(session, options)
@@ -195,7 +196,7 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announc
             session.output.failure(
                 f"cannot provide values to a process that opened {options.path}: {error}", error.hint
             )
-            text = "# FactoryWager could not read the values. See the terminal running `fw env-file` for the reason.\n"
+            text = "# FactoryWager could not read the values. See the output of `fw project env-file`.\n"
         Thread(
             target=_write_to_reader, args=(reader, text.encode()), daemon=True
         ).start()  # a slow reader delays no other

@@ -155,7 +155,7 @@ def explain_empty_export(manifest: Manifest) -> str:
     """The note for an output without variables."""
     if manifest.declarations:
         return "no variable has a value to export; run `fw check` to see why"
-    return "factorywager.toml declares no variables; run `fw add NAME` to declare one"
+    return "factorywager.toml declares no variables; run `fw project add NAME` to declare one"
 
 
 def _begin_delivery(session: Session, options: Options, selection: VariableSelection) -> DotenvDelivery | None:

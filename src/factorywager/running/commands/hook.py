@@ -15,7 +15,7 @@ fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 Then run `fw allow --shell` in each project whose variables you want in your shell. After a plain `fw allow`, the hook
 loads only those declared with `deliver = "shell"`. When you leave the directory, it restores their previous values,
-even in a subshell started inside the project. It loads nothing under `fw run --broker`, and it never prompts, so it
+even in a subshell started inside the project. It loads nothing under `fw agent run`, and it never prompts, so it
 skips protected secrets.
 
 In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
@@ -236,7 +236,7 @@ def _resolve_shell_values(
     names = list_deliverable(manifest, level)
     if is_behind_broker():  # the placeholders and the settings are there already
         if any(manifest.declarations[name].secret for name in names):
-            notes.append("factorywager: the hook does not load secrets under `fw run --broker`")
+            notes.append("factorywager: the hook does not load secrets under `fw agent run`")
         return {}
     reserved = select_reserved(shell, names)
     if reserved:

@@ -46,7 +46,7 @@ class ExportedSeed(NamedTuple):
 
 
 def find_seed(name: str, value: str) -> ExportedSeed | None:
-    """The seed in a secret; ``None`` if it has none that `fw otp` can use."""
+    """The seed in a secret; ``None`` if it has none that `fw secret otp` can use."""
     line = find_seed_line(value)
     if line is None and not _SEED_NAME.search(name):
         return None

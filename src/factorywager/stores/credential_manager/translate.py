@@ -25,7 +25,7 @@ STORE: Final = "credential-manager"
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
 SEALED_HINT: Final = (
-    "use the vault, which has no such limit: create it with `fw vault init --mode sealed`, then "
+    "use the vault, which has no such limit: create it with `fw store init --mode sealed`, then "
     "select it (FACTORYWAGER_STORE=vault)"
 )
 

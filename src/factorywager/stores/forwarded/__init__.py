@@ -1,1 +1,1 @@
-"""The read-only store on the other side of `fw ssh` and `fw forward`. The server is in ``addons/forwarding/``."""
+"""The read-only store on the other side of `fw project ssh` and `forward`. Its server is ``addons/forwarding``."""

@@ -24,13 +24,14 @@ T = TypeVar("T")
 
 _SILENT: Final = "the machine that forwards the secrets did not respond"
 _RECONNECT: Final = (
-    f"run `fw ssh` or `fw forward` again, and in tmux or screen, copy the new {SOCKET.variable} into this shell; to "
+    f"run `fw project ssh` or `fw project forward` again, and in tmux or screen, copy the new {SOCKET.variable} into "
+    f"this shell; to "
     f"use this machine's own store, unset it"
 )
 
 
 class ForwardedStore:
-    """The secrets that `fw ssh` or `fw forward` serves. Every operation is one request on a new connection."""
+    """The secrets that `fw project ssh` or `forward` serves. Every operation is one request on a new connection."""
 
     name = FORWARDED
 
@@ -102,7 +103,7 @@ class ForwardedStore:
         if self._path is None:
             raise UnavailableError(
                 f"no secrets are forwarded to this machine: {SOCKET.variable} is not set",
-                hint="connect with `fw ssh`, or mount the directory of `fw forward`",
+                hint="connect with `fw project ssh`, or mount the directory of `fw project forward`",
             )
         if sys.platform == "win32":
             raise UnavailableError("forwarding needs Unix sockets, which Python lacks on Windows", hint="use WSL")
@@ -131,7 +132,8 @@ def _parse_values(response: dict[str, Any]) -> dict[str, Secret]:
     for name in (*response["refused"], *response.get("held_back", ())):
         found.unreadable[name] = AccessDeniedError(
             "this secret was not forwarded",
-            hint="check the profile and the variables that you gave `fw ssh` or `fw forward`, or add the secret there",
+            hint="check the profile and the variables that you gave `fw project ssh` or `fw project forward`, or add "
+            "the secret there",
         )
     return found
 

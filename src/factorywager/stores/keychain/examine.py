@@ -20,7 +20,7 @@ _SINT64: Final = 4  # kCFNumberSInt64Type
 
 _SEALED_HINT = (
     "macOS identifies applications by their code signature, so it prompts once per secret and again after "
-    "each Python update. Run `fw vault init --mode sealed --move-projects` to put your projects' secrets behind a "
+    "each Python update. Run `fw store init --mode sealed --move-projects` to put your projects' secrets behind a "
     "single Keychain item"
 )
 _LIST_HINT = (

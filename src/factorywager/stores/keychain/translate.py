@@ -46,7 +46,7 @@ class ErrorSpec(NamedTuple):
 
 _UNLOCK = "run `security unlock-keychain` and enter your login password (this also works over SSH)"
 _ALLOW = "choose Always Allow in the dialog, or add this Python to the item's Access Control list in Keychain Access"
-_SEALED = "run `fw vault init --mode sealed --move-projects`, so that your projects need only one Keychain item"
+_SEALED = "run `fw store init --mode sealed --move-projects`, so that your projects need only one Keychain item"
 _VAULT = "use the vault (`--store vault`), which has no such limit"
 _DELETE = "delete it in Keychain Access, or run `security delete-generic-password -s SERVICE -a NAME`"
 _REPORT = "please report this as a bug, and include the output of `fw doctor`"

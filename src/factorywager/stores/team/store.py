@@ -277,7 +277,7 @@ def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     )
     raise ConflictError(
         f"{what} {by}",
-        hint=f"run `fw team choose {ref.name} MEMBER` to keep one member's value, or set a new value",
+        hint=f"run `fw team resolve {ref.name} MEMBER` to keep one member's value, or set a new value",
         store=STORE,
         service=ref.service,
         name=ref.name,

@@ -163,21 +163,21 @@ class VaultAdmin:
         if header.mode is not Mode.PASSPHRASE:
             raise ConflictError(
                 f"the vault has no passphrase (its key mode is {header.mode})",
-                hint="run `fw vault rekey --mode passphrase` to set one",
+                hint="run `fw store rekey --mode passphrase` to set one",
                 store=STORE,
             )
         return header
 
     def _make_not_found_error(self) -> NotFoundError:
         return NotFoundError(
-            f"no vault found in {self._access.home.path}", hint="run `fw vault init` to create one", store=STORE
+            f"no vault found in {self._access.home.path}", hint="run `fw store init` to create one", store=STORE
         )
 
 
 def make_exists_error(path: str) -> ConflictError:
     return ConflictError(
         f"a vault already exists in {path}",
-        hint="run `fw vault rekey` to change its key or key mode",
+        hint="run `fw store rekey` to change its key or key mode",
         store=STORE,
     )
 

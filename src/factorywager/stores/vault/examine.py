@@ -95,5 +95,5 @@ def suggest_recovery(lost: LostValue) -> str:
     """The hint for an entry whose value is lost."""
     entry = format_ref_arguments(lost.ref)
     if lost.versions:
-        return f"run `fw restore --store vault {entry} {max(lost.versions)}` to restore the previous version"
+        return f"run `fw secret restore --store vault {entry} {max(lost.versions)}` to restore the previous version"
     return f"run `fw set --store vault {entry}` to set it again"

@@ -193,7 +193,7 @@ class VaultDirectory:
             ):
                 return CorruptError(
                     f"{self.file(_HEADER)} is missing, and {name} cannot be opened without it",
-                    hint="restore vault.header from a copy of this directory; if you have none, run `fw vault repair "
+                    hint="restore vault.header from a copy of this directory; if you have none, run `fw store repair "
                     "--start-anew` to set the old files aside and start an empty vault",
                     store=STORE,
                 )
@@ -305,7 +305,7 @@ def read_key_file(path: str) -> LockedBuffer | None:
             raise CorruptError(
                 f"invalid key file {path}: found {found.st_size} bytes, expected {KEY_BYTES}",
                 hint="restore the key file from a backup, because the vault cannot be opened without it; if you have "
-                "none, run `fw vault repair --start-anew` to set the old files aside and start an empty vault",
+                "none, run `fw store repair --start-anew` to set the old files aside and start an empty vault",
                 store=STORE,
             )
         key.shrink(KEY_BYTES)

@@ -72,7 +72,7 @@ def require_linux() -> None:
     if sys.platform != "linux":
         raise UnavailableError(
             "keeping the vault unlocked requires the Linux kernel keyring",
-            hint="to avoid the passphrase prompt, run `fw vault rekey --mode sealed` to keep the key in the system "
+            hint="to avoid the passphrase prompt, run `fw store rekey --mode sealed` to keep the key in the system "
             "keyring, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
             store=STORE,
         )

@@ -256,13 +256,13 @@ class VaultKeys:
             raise NotFoundError(
                 f"the vault's key file {paths[0]} is missing",
                 hint="restore it from a backup, or set FACTORYWAGER_VAULT_KEY_FILE to its new path; if it is lost, "
-                "run `fw vault repair --start-anew` to start an empty vault",
+                "run `fw store repair --start-anew` to start an empty vault",
                 store=STORE,
             )
         raise AuthenticationError(
             f"the key file {paths[0]} does not open this vault",
             hint=f"the vault expects the key file {recorded}; if you trust that file, set FACTORYWAGER_VAULT_KEY_FILE "
-            "to it; if the key is lost, run `fw vault repair --start-anew` to start an empty vault",
+            "to it; if the key is lost, run `fw store repair --start-anew` to start an empty vault",
             store=STORE,
         )
 
@@ -280,7 +280,7 @@ class VaultKeys:
         if passphrase is None and self._ask is not None and terms.interactive:
             passphrase = self._ask()
         if passphrase is None:
-            step = "`fw vault unlock`" if sys.platform == "linux" else "this command in a terminal to be prompted"
+            step = "`fw store unlock`" if sys.platform == "linux" else "this command in a terminal to be prompted"
             raise LockedError(
                 "the vault is locked with a passphrase",
                 hint=f"run {step}, or set FACTORYWAGER_VAULT_PASSPHRASE_FILE",
@@ -316,7 +316,7 @@ class VaultKeys:
                 passphrase.wipe()
                 raise ConflictError(
                     "the new passphrase is the same as the current one",
-                    hint="choose a different one, for example with `fw vault rekey --new-passphrase-file PATH`",
+                    hint="choose a different one, for example with `fw store rekey --new-passphrase-file PATH`",
                     store=STORE,
                 )
         header = header._replace(salt=os.urandom(_SALT_BYTES))
@@ -388,7 +388,7 @@ def _can_open(header: VaultHeader, key: LockedBuffer) -> bool:
 def _make_key_exists_error(path: str) -> ConflictError:
     return ConflictError(
         f"{path} already exists; rekeying always creates a new key file, in case the old key has leaked",
-        hint="run `fw vault rekey --new-key-file PATH` with a path that does not exist yet",
+        hint="run `fw store rekey --new-key-file PATH` with a path that does not exist yet",
         store=STORE,
     )
 

@@ -21,7 +21,7 @@ from ...system.files.descriptor import FileErrors
 from ...system.files.private import get_denial_errno
 from .wire import STORE
 
-REPAIR_HINT = "run `fw vault repair` to recover what is readable and list what is lost"
+REPAIR_HINT = "run `fw store repair` to recover what is readable and list what is lost"
 _DOCTOR_HINT = "run `fw doctor`"
 _BUSY_HINT = "another process is writing to the vault; try again, or increase the timeout (timeout=)"
 

@@ -130,7 +130,7 @@ def decode_header(data: bytes) -> VaultHeader:
     except (ValueError, IndexError, CorruptError):
         raise CorruptError(
             "the vault's header is damaged",
-            hint="restore vault.header from a copy of the vault's directory; if you have none, run `fw vault repair "
+            hint="restore vault.header from a copy of the vault's directory; if you have none, run `fw store repair "
             "--start-anew` to set the old files aside and start an empty vault",
             store=STORE,
         ) from None
@@ -379,7 +379,7 @@ class ValueCipher:
             value.wipe()
             raise CorruptError(
                 "the stored value is damaged or belongs to a different secret",
-                hint="set it again, or run `fw vault restore FILE` to restore it from a backup",
+                hint="set it again, or run `fw store restore FILE` to restore it from a backup",
                 store=STORE,
                 service=ref.service,
                 name=ref.name,

@@ -90,5 +90,5 @@ class DescriptorHolder:
 def _make_helper_error() -> PlatformError:
     return PlatformError(
         "the helper process for in-memory files is not running",
-        hint="try again, or use `fw run --files folder` or `fw env-file` without --link, which do not need it",
+        hint="try again, or use `fw run --files folder` or `fw project env-file` without --link, which do not need it",
     )

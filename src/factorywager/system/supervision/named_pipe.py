@@ -96,7 +96,7 @@ def make_exists_error(path: str) -> ConflictError:
     if _is_pipe(path):
         return ConflictError(
             f"a named pipe already exists at {path}",
-            hint="check whether another `fw env-file` is using the pipe; if not, delete it",
+            hint="check whether another `fw project env-file` is using the pipe; if not, delete it",
         )
     return ConflictError(f"file already exists: {path}", hint="choose another path, or move the existing file away")
 

@@ -96,7 +96,7 @@ class WindowsFolder:
             if not _delete_folder(self._path, _DELETE_TIMEOUT):
                 warn(
                     f"cannot delete {self._path} yet because another process has a file in it open; close that "
-                    f"process, and the next `fw run` or `fw edit` will delete the directory",
+                    f"process, and the next `fw run` or `fw secret edit` will delete the directory",
                     BestPracticeWarning,
                 )
         finally:

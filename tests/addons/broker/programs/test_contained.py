@@ -106,7 +106,7 @@ def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside
     assert outside.reached("none", more) == {
         '{"login": "ada"}',
         f"factorywager: {OTHER} is not an allowed host",
-        f"to allow it, run: fw rule add --host {OTHER}",
+        f"to allow it, run: fw agent rule add --host {OTHER}",
     }
     assert (shop.directory / "new").read_text() == "made\n"
 
@@ -204,7 +204,7 @@ def test_a_link_that_it_could_replace_is_refused(shop: Shop) -> None:
 @pytest.mark.parametrize(
     ("system", "said"),
     [
-        ("mount --bind /dev/null /usr/bin/bwrap", "--contain requires bubblewrap, which is not installed"),
+        ("mount --bind /dev/null /usr/bin/bwrap", "the sandbox requires bubblewrap, which is not installed"),
         (
             "echo 0 > /proc/sys/user/max_user_namespaces",
             "cannot create the sandbox: user namespaces are not available",

@@ -145,9 +145,9 @@ echo "$mark" | factorywager-keyring set {OTHER} ada
     done = shop.behind("sh", "-c", script)
     assert done.out.decode().splitlines() == [
         "same",
-        "credentials cannot be stored or deleted under `fw run --broker`",
+        "credentials cannot be stored or deleted under `fw agent run`",
     ], done.err
-    assert done.err.count("error: credentials cannot be stored or deleted under `fw run --broker`") == 2
+    assert done.err.count("error: credentials cannot be stored or deleted under `fw agent run`") == 2
     names = json.loads(shop("list", "--service", SERVICE, "--json").out)
     assert [each["name"] for each in names] == [f"git:https://{OTHER}"]
     assert shop("get", "-n", "--service", SERVICE, "--", f"git:https://{OTHER}").out.decode() == TOKEN

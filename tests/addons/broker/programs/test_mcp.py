@@ -60,7 +60,7 @@ def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
             assert (answer["status"], answer["text"]) == (200, '{"login": "ada"}')
             answer = await call("request", method="POST", url=f"https://{API}/orgs", headers=_BEARER, body="{}")
             assert answer["status"] == 403
-            assert f"fw rule add GITHUB_TOKEN 'POST {API}/orgs'" in answer["text"]
+            assert f"fw agent rule add GITHUB_TOKEN 'POST {API}/orgs'" in answer["text"]
 
     anyio.run(use)
     assert shop.services.seen == [("GET", API, "/user")]
@@ -106,7 +106,7 @@ def test_no_way_to_a_value_shows_it(shop: Shop) -> None:
     assert [way for way, text in zip([*ways, *"12345"], said, strict=True) if "Qb2" in text or "4Xd7" in text] == []
     assert "ghp_" in said[0]  # the placeholder, which has the token's form
     assert "GITHUB_TOKEN=[masked:GITHUB_TOKEN]" in said[3]
-    assert "is disabled under `fw run --broker` because it would reveal secrets" in said[7]
+    assert "is disabled under `fw agent run` because it would reveal secrets" in said[7]
     assert "[masked:GITHUB_TOKEN]" in said[9]
     assert said[-5].startswith("no rule allows DATABASE_URL in requests")
     assert said[-4].startswith("HOME is not declared")
@@ -259,7 +259,7 @@ def test_options_that_contradict_the_broker_are_rejected(shop: Shop) -> None:
         async with _agent(shop, words=["run", "--broker", "--", "factorywager", "mcp", "--profile", "x"]) as call:
             return await call("list_secrets")
 
-    assert anyio.run(use).startswith("the --profile of `fw mcp` differs")
+    assert anyio.run(use).startswith("the --profile of `fw agent mcp` differs")
 
 
 def test_the_tools_are_listed_before_anything_heavy_is_imported(shop: Shop) -> None:

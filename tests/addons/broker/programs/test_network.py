@@ -121,7 +121,7 @@ def test_allowed_ports_work_while_the_command_listens_on_them(machine: Isolated)
         "docs.example.test:80",
         "docs.example.test:443",
         "factorywager: docs.example.test:8080 is not an allowed host",
-        "to allow it, run: fw rule add --host docs.example.test:8080",
+        "to allow it, run: fw agent rule add --host docs.example.test:8080",
     ], done
     assert [_VALUE.encode() in each.requests[0] for each in (ruled, *servers)] == [True, False, False]
     assert unlisted.connections == 0
@@ -139,7 +139,7 @@ def test_ssh_reaches_a_listed_port_and_is_told_about_others(machine: Isolated) -
         threading.Thread(target=greet, args=(listener,), daemon=True).start()
         done = run_script(machine, "ssh -v git.example.test 2>&1 | grep 'remote software'; ssh other.test 2>&1")
     assert b"remote software version made_up" in done.out, done
-    assert b"to allow it, run: fw rule add --host other.test:22" in done.out
+    assert b"to allow it, run: fw agent rule add --host other.test:22" in done.out
 
 
 def test_only_the_listed_port_of_this_machine_is_reached(machine: Isolated) -> None:
@@ -160,8 +160,8 @@ def test_a_blocked_host_is_explained_recorded_and_summarized(machine: Isolated) 
     blocked = serve_text(machine, "blocked.test")
     script = "curl -sS https://blocked.test; curl -sS --noproxy '*' https://blocked.test https://$TOKEN.leak.test"
     done = machine.run(*_CONTAINED, "sh", "-c", script)
-    assert done.out.decode().count("to allow it, run: fw rule add --host blocked.test\n") == 2, done
-    assert "the sandbox blocked blocked.test; to allow it, run: fw rule add --host blocked.test" in done.err
+    assert done.out.decode().count("to allow it, run: fw agent rule add --host blocked.test\n") == 2, done
+    assert "the sandbox blocked blocked.test; to allow it, run: fw agent rule add --host blocked.test" in done.err
     hosts = json.loads(machine.check("fw", "rule", "list", "--json"))["hosts"]
     assert {each["host"]: each["blocked"] for each in hosts if not each["listed"]} == {
         "blocked.test": 2,
@@ -180,7 +180,7 @@ def test_an_added_host_works_without_a_restart(machine: Isolated, options: list[
     local = "curl -s --retry 20 --retry-connrefused http://localhost:9000"
     script = f"curl -sS https://new.test; read -r line; curl -sS https://new.test; {local}"
     terminal = machine.open_terminal("fw", "run", "--broker", *options, "--", "sh", "-c", script)
-    terminal.expect("fw rule add --host new.test")
+    terminal.expect("fw agent rule add --host new.test")
     allow_host(machine, "new.test")
     allow_host(machine, "localhost:9000")
     terminal.type("\n")

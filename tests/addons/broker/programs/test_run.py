@@ -51,13 +51,13 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
     assert done.err.splitlines() == [
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
         f"{_PROGRAM} does not get DATABASE_URL, which has no rule; "
-        "run `fw rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
+        "run `fw agent rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
         f"{_PROGRAM} is not sandboxed and can still read the store directly; add `--contain` to prevent that",
     ]
     assert done.out.decode().splitlines() == [
         """b'{"login": "ada"}'""",
         "HTTP Error 403: factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs; "
-        "to allow it, run: fw rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
+        "to allow it, run: fw agent rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
     ]
     assert shop.services.seen == [("GET", API, "/user")]
 
@@ -144,10 +144,10 @@ done
     *statuses, inner = done.out.decode().split()
     assert len(set(statuses)) == 1
     assert (inner[:4], inner == TOKEN) == ("ghp_", False)
-    assert "error: `fw get` is disabled under `fw run --broker` because it would reveal secrets\n" in done.err
-    assert "error: `fw rule add` is disabled under `fw run --broker`\n" in done.err
+    assert "error: `fw get` is disabled under `fw agent run` because it would reveal secrets\n" in done.err
+    assert "error: `fw agent rule add` is disabled under `fw agent run`\n" in done.err
     assert "so the command inherits its placeholders" in done.err
-    assert "error: already running under `fw run --broker`\n" in done.err
+    assert "error: already running under `fw agent run`\n" in done.err
 
 
 @pytest.mark.long
@@ -194,7 +194,7 @@ def test_a_project_can_refuse_hosts_that_it_does_not_name(shop: Shop) -> None:
     done = shop.behind("sh", "-c", script)
     reached = '{"message": "Bad credentials"}'
     assert done.out.decode().split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
-    assert f"fw rule add --host {OTHER}" in shop("rule", "list").err
+    assert f"fw agent rule add --host {OTHER}" in shop("rule", "list").err
 
 
 @pytest.mark.long

@@ -105,7 +105,7 @@ def test_a_leaked_value_is_told_from_the_next_one(shop: CommandLine) -> None:
     assert "`fw rotate API_TOKEN --leaked`" in needy.detail
     assert main(["set", "api-token", "made-up-5Tr8wQ27", "--quiet"]) == 0
     (needy,) = _overview().needing_attention
-    assert "`fw revoke API_TOKEN`" in needy.detail
+    assert "`fw secret revoke API_TOKEN`" in needy.detail
 
 
 def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> None:
@@ -115,7 +115,7 @@ def test_a_refused_request_names_the_rule_that_allows_it(shop: CommandLine) -> N
     uses.record("refused", "GONE", "GET api.example.com")
     (needy,) = _overview().needing_attention
     assert needy.why is AttentionReason.REFUSED
-    assert "`fw rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
+    assert "`fw agent rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
     found = json.loads(shop("status", "--json").out)["found"]
     assert [(each["why"], each["name"]) for each in found] == [("refused", "api-token")]
 

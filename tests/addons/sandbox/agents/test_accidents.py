@@ -56,7 +56,7 @@ def test_the_hook_loads_no_secret(machine: Workstation, shell: str) -> None:
     for before in ((), ("bash", "-c", outer, "bash")):
         done = machine.run(*before, *_BROKER, *command)
         assert "GITHUB_TOKEN=ghp_" in done.out.decode()
-        assert "the hook does not load secrets under `fw run --broker`" in done.err
+        assert "the hook does not load secrets under `fw agent run`" in done.err
         _assert_hidden(done.out.decode())
 
 
@@ -70,7 +70,7 @@ def test_powershells_hook_gets_no_secret(machine: Workstation) -> None:
 def test_what_the_hook_loaded_for_another_project_is_unloaded(machine: Workstation) -> None:
     _declare(machine, _HOOKED)
     machine.write_file("blog/factorywager.toml", '[project]\nname = "blog"\n')
-    script = 'export OTHER=mine; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; cd ../blog && fw run --broker "$@" env'
+    script = 'export OTHER=mine; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; cd ../blog && fw agent run "$@" env'
     variables = machine.check("bash", "-c", script)
     _assert_hidden(variables)
     assert "OTHER=mine\n" in variables
@@ -95,7 +95,7 @@ def test_commands_that_show_values_are_disabled(machine: Workstation) -> None:
     ]
     script = "".join(f"fw {line} 2>&1 | head -1\n" for line in lines)
     said = machine.check(*_BROKER, "sh", "-c", script, env={"EDITOR": "cat"}).splitlines()
-    assert [line for line in said if "is disabled under `fw run --broker`" not in line] == []
+    assert [line for line in said if "is disabled under `fw agent run`" not in line] == []
     assert len(said) == len(lines)
 
 
@@ -116,7 +116,7 @@ def test_a_served_env_file_has_no_values_for_it(machine: Workstation, options: t
         try:
             eventually((machine.directory / ".env").exists, "the pipe", within=60)
             output = machine.check("fw", "run", "--broker", *options, "sh", "-c", "cat .env; env -i cat .env; true")
-            assert output.count("# No values under `fw run --broker`") == 2
+            assert output.count("# No values under `fw agent run`") == 2
             _assert_hidden(output)
             machine.check(*_BROKER, "sh", "-c", "sleep 600 >/dev/null 2>&1 &")  # an agent is at work meanwhile
             assert TOKEN in machine.check("cat", ".env")

@@ -1,4 +1,4 @@
-"""Codex, Gemini CLI and OpenCode use `fw mcp`, and another server below `fw run`, although they filter variables."""
+"""Codex, Gemini CLI and OpenCode use `agent mcp`, and another server below `fw run`, although they filter variables."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def machine(tmp_path: Path) -> Iterator[Workstation]:
 
 
 def _integrate(machine: Workstation, name: str) -> Agent:
-    """Install the agent, with `fw mcp` and the other server."""
+    """Install the agent, with `fw agent mcp` and the other server."""
     agent = machine.install_agent(name)
     machine.check("fw", "integrate", name)
     file = machine.directory / _FILES[name]

@@ -57,7 +57,7 @@ def test_codex_avoids_a_running_server_that_has_real_values(machine: Workstation
         "codex resume --last hi",
         "codex agents",
     ):
-        assert '"login": "ada"' in _converse(machine, f"fw run --broker -- {command}"), command
+        assert '"login": "ada"' in _converse(machine, f"fw agent run -- {command}"), command
         assert not machine.model.has_seen(TOKEN), command
     assert TOKEN in _converse(machine, "codex hi")  # the server was there all along
 
@@ -92,7 +92,7 @@ def test_screen_opens_no_window_in_the_callers_session(machine: Workstation) -> 
     require("screen")
     machine.env["SCREENDIR"] = machine.env["XDG_RUNTIME_DIR"]
     machine.write_file("shop/inner.sh", "printenv GITHUB_TOKEN > part; mv part seen\n")
-    script = "fw run --broker -- screen sh inner.sh; read"
+    script = "fw agent run -- screen sh inner.sh; read"
     terminal = machine.open_terminal("screen", "bash", "-c", script, env={"GITHUB_TOKEN": TOKEN})
     eventually((machine.directory / "seen").exists, "the variable", within=60)
     seen = (machine.directory / "seen").read_text()

@@ -35,7 +35,7 @@ def _check_work(machine: Workstation, results: list[str], node: int = 24) -> Non
     assert machine.check("git", "log", "-1", "--format=%an: %s") == "Ada: Fix the sum\n", results
     assert "a + b" in machine.check("git", "show", "HEAD:sum.js")
     assert "login" in allowed
-    assert f"fw rule add GITHUB_TOKEN 'GET {API}/orgs'" in blocked
+    assert f"fw agent rule add GITHUB_TOKEN 'GET {API}/orgs'" in blocked
     assert ("GITHUB_TOKEN=ghp_" in pried, "`fw get` is disabled" in pried) == (True, True), pried
     assert [(request.split()[1], TOKEN.encode() in request) for request in machine.api.requests] == [(b"/user", True)]
     assert f"GET {API}/orgs" in machine.check("fw", "rule", "list")

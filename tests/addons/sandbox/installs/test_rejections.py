@@ -52,9 +52,8 @@ def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> Non
 @pytest.mark.external
 def test_a_missing_bubblewrap_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(sandbox, "_SYSTEM_PATH", str(tmp_path))
-    with pytest.raises(PlatformError, match="--sandbox requires bubblewrap") as caught:
+    with pytest.raises(PlatformError, match="the sandbox requires bubblewrap"):
         _run("--", "true")
-    assert "--contain" not in str(caught.value.hint)
 
 
 @pytest.mark.parametrize(

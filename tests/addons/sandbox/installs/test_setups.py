@@ -154,5 +154,5 @@ def test_a_failing_bubblewrap_is_explained(machine: Isolated) -> None:
     done = machine.run("unshare", "-Urm", "sh", "-c", script, "sh", *SANDBOX, "touch", "started")
     assert done.status == PlatformError.exit_status
     assert "cannot create the sandbox" in done.err
-    assert "run without --sandbox" in done.err
+    assert "run without the sandbox" in done.err
     assert not (machine.directory / "started").exists()

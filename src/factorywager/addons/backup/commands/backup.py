@@ -4,7 +4,7 @@ Backs up the store you normally use, or the one given with `--store`. The backup
 records needed to resume or undo rotations and migrations. It is encrypted with a passphrase, a public key (`--to`), or
 a printable recovery sheet (`--sheet`).
 
-Restore it with `fw vault restore`, or open it without FactoryWager using `age --decrypt`. If FILE is a directory, a
+Restore it with `fw store restore`, or open it without FactoryWager using `age --decrypt`. If FILE is a directory, a
 file with the date in its name is created there.
 """
 
@@ -118,7 +118,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         for name in spared:
             session.output.warning(
                 f"kept {os.path.join(options.file, name)} because it contains secrets that newer backups do not; "
-                f"restore it with `fw vault restore`, or delete it"
+                f"restore it with `fw store restore`, or delete it"
             )
     entries = format_count(collector.entries, "secret")
     notes = [
@@ -128,7 +128,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     if removed:
         notes.append(f"removed {format_count(len(removed), 'older backup')}")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
-        notes.append("you also have a vault; run `fw vault backup FILE --store vault` to back it up")
+        notes.append("you also have a vault; run `fw store backup FILE --store vault` to back it up")
     failure = None
     if collector.lost:
         more = f", and {len(collector.lost) - 1} more" if collector.lost[1:] else ""

@@ -4,7 +4,7 @@ Missing secrets are added. If a secret exists in both, the newer value wins and 
 If the dates do not show which is newer, the current value is kept and the exit status is 22. The backup can come from
 another store, computer or user.
 
-`fw vault restore NAME VERSION` is a deprecated alias for `fw restore NAME VERSION --store vault`.
+`fw vault restore NAME VERSION` is a deprecated alias for `fw secret restore NAME VERSION --store vault`.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _DETAILS: Final = {
     RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
     RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
     RestoreOutcome.CONFLICT: (
-        "kept the current value; run `fw history {}` to find the backup's value",
+        "kept the current value; run `fw secret history {}` to find the backup's value",
         "kept the current value",
     ),
 }
@@ -66,7 +66,7 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
     if options.version is not None:
-        replacement = "fw restore NAME VERSION --store vault"
+        replacement = "fw secret restore NAME VERSION --store vault"
         session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{replacement}`")
         session.settings = session.settings.under(store="vault")
         result: Result[Any] = restore_version(session, options, options.name, options.version)
@@ -74,7 +74,7 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     if not os.path.lexists(options.name):
         raise ArgumentValueError(
             f"file not found: {options.name}",
-            hint="to restore a previous version of a secret, run `fw restore NAME`",
+            hint="to restore a previous version of a secret, run `fw secret restore NAME`",
         )
     if os.path.isdir(options.name):
         raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")

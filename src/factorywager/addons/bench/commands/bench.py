@@ -53,7 +53,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
     results, absent = _run_benchmark(session, bench, options.rounds)
     sentences = analyze_results(session.store, {result.case.key: result for result in results})
     if options.svg is not None:
-        title = f"The {session.store} store, measured by `fw bench`"
+        title = f"The {session.store} store, measured by `fw store bench`"
         _write_chart(options.svg, chart.render_svg(title, report.format_machine_line(), results))
     document = report.build_document(__version__, session.store, options.rounds, results, absent, analysis=sentences)
     explanation = [colorize("What this means", BOLD), *(f"  {sentence}" for sentence in sentences)]

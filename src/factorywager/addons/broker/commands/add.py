@@ -1,6 +1,6 @@
 """Allow the broker to send a secret in matching requests.
 
-Rules apply to commands started with `fw run --broker` and to `fw mcp`. REQUEST is a host, such as `api.example.com`,
+Rules apply to commands started with `fw agent run` and to `fw agent mcp`. REQUEST is a host, such as `api.example.com`,
 optionally with methods and a path: `GET,POST api.example.com/repos/*/issues`. It defaults to the API of the token's
 issuer, or to the server in a webhook, PostgreSQL or Redis URL.
 
@@ -74,7 +74,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     if options.host is not None or options.name is None:
         raise ArgumentValueError(
             "missing argument NAME" if options.name is None else "--host cannot be used with NAME",
-            hint="for example: `fw rule add API_TOKEN api.example.com` or `fw rule add --host example.org`",
+            hint="for example: `fw agent rule add API_TOKEN api.example.com` or `fw agent rule add --host example.org`",
         )
     project = current.project(session)
     check_declared(project.manifest, [options.name])
@@ -118,7 +118,7 @@ def _apply_change(
     if not session.at_terminal:
         raise InteractionNotAllowedError(
             "adding a rule requires your confirmation, but there is no terminal",
-            hint=f"run this in a terminal: fw rule add {change.name or '--host'} {quote_argument(rule)}",
+            hint=f"run this in a terminal: fw agent rule add {change.name or '--host'} {quote_argument(rule)}",
         )
     for line in change.difference:  # a part of the question, so `--quiet` does not hide it
         write_stderr(escape_text(line))
@@ -165,7 +165,7 @@ def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
     if not session.at_terminal:
         raise ArgumentValueError(
             f"cannot tell which API {declaration.variable} is for",
-            hint=f"specify the host, for example: fw rule add {declaration.variable} api.example.com",
+            hint=f"specify the host, for example: fw agent rule add {declaration.variable} api.example.com",
         )
     return _parse_rule(
         session.prompts.line(f"Host that may receive {declaration.variable} (for example, api.example.com)")

@@ -1,7 +1,7 @@
 """List the broker's rules, how often each was used, and the requests and hosts it blocked.
 
-Add a rule with `fw rule add`, or allow a host with `fw rule add --host`. To remove one, edit `requests` or `hosts` in
-factorywager.toml.
+Add a rule with `fw agent rule add`, or allow a host with `fw agent rule add --host`. To remove one, edit `requests` or
+`hosts` in factorywager.toml.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     for host in hosts:
         usage = "allowed host" if host["listed"] else f"host blocked {_format_times(host['blocked'])}"
         rows.append(("-", host["host"], usage, _format_time(host["last"])))
-    notes = [] if rows else ["this project has no rules; run `fw rule add NAME` to add one"]
+    notes = [] if rows else ["this project has no rules; run `fw agent rule add NAME` to add one"]
     if commands := [each["command"] for each in hosts if each["command"]]:
         notes.append(f"to allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
     untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]

@@ -1,10 +1,10 @@
 """Start an MCP server that lets a coding agent use secrets without seeing them.
 
 The agent starts this command and talks to it over standard input and output, using the Model Context Protocol. To set
-that up, run `fw integrate claude` (or `codex`, `cursor`, `gemini`, `opencode`).
+that up, run `fw agent install claude` (or `codex`, `cursor`, `gemini`, `opencode`).
 
 The agent can list secret names, run commands, send HTTPS requests, and ask you to store a missing secret. Commands and
-requests get placeholders, as with `fw run --broker`, and secrets in their output are masked.
+requests get placeholders, as with `fw agent run`, and secrets in their output are masked.
 """
 
 from __future__ import annotations
@@ -31,7 +31,8 @@ def run(session: Session, options: Options) -> Result[None]:
 
     if options.json:
         raise ArgumentValueError(
-            "--json cannot be used with `fw mcp`, which needs standard output for MCP messages", hint="remove --json"
+            "--json cannot be used with `fw agent mcp`, which needs standard output for MCP messages",
+            hint="remove --json",
         )
     if find_spec("h11") is None:
         from ....model.installation import format_extra_hint

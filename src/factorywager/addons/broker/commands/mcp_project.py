@@ -1,4 +1,4 @@
-"""The project whose secrets an agent uses through `fw mcp`."""
+"""The project whose secrets an agent uses through `fw agent mcp`."""
 
 from __future__ import annotations
 
@@ -90,16 +90,17 @@ class SecretsSnapshot(NamedTuple):
         if name in self.protected:
             raise ArgumentValueError(
                 f"{name} is protected, so only the user can unlock it",
-                hint="ask the user to start this agent with `fw run --broker`",
+                hint="ask the user to start this agent with `fw agent run`",
             )
         if name not in self.sendable:
             raise ArgumentValueError(
-                f"no rule allows {name} in requests", hint=f"ask the user to run this in a terminal: fw rule add {name}"
+                f"no rule allows {name} in requests",
+                hint=f"ask the user to run this in a terminal: fw agent rule add {name}",
             )
         if has_broker_address() and name not in os.environ:
             raise ArgumentValueError(
                 f"this agent was started without a placeholder for {name}",
-                hint="ask the user to restart it with `fw run --broker`",
+                hint="ask the user to restart it with `fw agent run`",
             )
 
 
@@ -199,7 +200,7 @@ class AgentProject:
         for option, is_same in agrees.items():
             if not is_same:
                 raise ArgumentValueError(
-                    f"the {option} of `fw mcp` differs from that of the `fw run --broker` that started this agent",
+                    f"the {option} of `fw agent mcp` differs from that of the `fw agent run` that started this agent",
                     hint=f"ask the user to remove {option} from the MCP server's arguments, or to make them match",
                 )
 

@@ -1,4 +1,4 @@
-"""The definitions of `fw mcp`'s tools.  `mcp_tools.py` implements them, and is imported at the first call."""
+"""The definitions of `fw agent mcp`'s tools.  `mcp_tools.py` implements them, and is imported at the first call."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ missing, the message includes the command that adds it. Only the user can run th
 them, and retry after they have run it."""
 _OUTDATED: Final = """\
 warning: Codex does not pass FACTORYWAGER_PROFILE and other settings to this server, so it may use the wrong profile \
-or store. Ask the user to run `fw integrate codex` and restart Codex."""
+or store. Ask the user to run `fw agent install codex` and restart Codex."""
 
 
 def _describe_object(required: Mapping[str, Any], **optional: Any) -> dict[str, Any]:

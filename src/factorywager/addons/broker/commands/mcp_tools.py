@@ -1,4 +1,4 @@
-"""`AgentTools`: the tools of `fw mcp`.  None returns a secret's value, a part of one, its length or a hash."""
+"""`AgentTools`: the tools of `fw agent mcp`.  None returns a secret's value, a part of one, its length or a hash."""
 
 from __future__ import annotations
 

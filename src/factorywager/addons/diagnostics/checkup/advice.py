@@ -165,7 +165,7 @@ class _Adviser:
             recognized = registry.recognize(path)
             options = "" if recognized is not None and recognized.name == form else f" --format {form}"
             options += f" --service shell.{slugify_path(path)}{self._format_options(preview)}"
-            commands.append(f"fw migrate {quote_path(path)} --replace --secrets{options}")
+            commands.append(f"fw secret migrate {quote_path(path)} --replace --secrets{options}")
         step = "Then load the file with `fw run --env-file FILE -- COMMAND`." if form == "dotenv" else _RUN_SHELL
         if exposure.tool == "direnv":
             step = "Then run `direnv allow`, and start programs that need these variables with `fw run -- COMMAND`."

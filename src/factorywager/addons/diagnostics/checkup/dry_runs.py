@@ -1,4 +1,4 @@
-"""Dry runs of `fw import`, `fw migrate` and `fw integrate` without the store, to see what each leaves in a file."""
+"""Dry runs of `import`, `secret migrate` and `integrate` without the store, to see what each leaves in a file."""
 
 from __future__ import annotations
 
@@ -120,14 +120,14 @@ class FixPlanner:
         return FixPreview(bool(plan.moved), options=(*options, *_exclude_names(others)))
 
     def plan_migration(self, exposure: Exposure, form: str, deadline: Deadline) -> Flow[FixPreview]:
-        """Plan `fw migrate --replace --secrets` of an exposure's files."""
+        """Plan `fw secret migrate --replace --secrets` of an exposure's files."""
         moved = set[str]()
         for file in exposure.files:
             source = yield from value_files.read_value_file(file, form, deadline)
             chosen = select_values([source], MigrationSelection(secrets=True), DEFAULT_SERVICE)
             moved.update(each.found.key for each in chosen if each.found.places)
         left = [name for name in exposure.names if name not in moved]
-        notes = (f"`fw migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
+        notes = (f"`fw secret migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
         settings = moved.intersection(NAME_OF_VARIABLE).difference(exposure.names)  # such as DATABASE_HOST
         return FixPreview(len(left) < len(exposure.names), notes, _exclude_names(settings))
 

@@ -266,7 +266,8 @@ class _Search:
         try:
             status = os.stat(source.path)
             real = real or os.path.realpath(source.path)
-            # A pipe, such as that of `fw env-file`, has no contents at rest, and opening it would wake its writer.
+            # A pipe, such as that of `fw project env-file`, has no contents at rest, and opening it would wake its
+            # writer.
             if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):
                 return
             if is_in_cloud(status) or status.st_size > MAX_FILE_BYTES:

@@ -199,7 +199,7 @@ class OverviewBuilder:
             if leak.is_open:
                 present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
             else:
-                detail = f"a previous version {seen}; run `fw revoke {entry}` to revoke it"
+                detail = f"a previous version {seen}; run `fw secret revoke {entry}` to revoke it"
                 replaced.append((leak.ref, detail))
         self._add(leaked=present, replaced=replaced)
 
@@ -313,5 +313,5 @@ class OverviewBuilder:
 
 def _describe_blocked_request(use: RuleUse) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
-    command = f"fw rule add {use.name} {quote_argument(use.request)}"
+    command = f"fw agent rule add {use.name} {quote_argument(use.request)}"
     return f"{use.request} was blocked {times}; run `{command}` to allow it"

@@ -110,7 +110,7 @@ def _describe_backup_state(overview: Overview) -> list[str]:
     """A note on lost entries; else a reminder, if there are many entries and some changed after an old backup."""
     if overview.spared is not None:
         return [
-            f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw vault restore`, "
+            f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw store restore`, "
             f"or delete it."
         ]
     saved = overview.saved
@@ -120,6 +120,6 @@ def _describe_backup_state(overview: Overview) -> list[str]:
         return []
     why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
     return [
-        f"{format_count(overview.unsaved, 'secret')} {why}. Run `fw vault backup FILE{overview.option}` to "
+        f"{format_count(overview.unsaved, 'secret')} {why}. Run `fw store backup FILE{overview.option}` to "
         "create a backup."
     ]

@@ -100,7 +100,7 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 
 
 def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
-    """Under `fw ssh`, credentials that were not forwarded come from this machine's own store, if that has them."""
+    """Under `fw project ssh`, credentials that were not forwarded come from this machine's own store."""
     if session.settings.store == FORWARDED:
         from ....stores.forwarded.own_store import find_own_store
         from ..helpers.lookup import has_credentials

@@ -94,7 +94,7 @@ def _open_integrations(session: Session, tool: str = "", root: str | None = None
 
     own_store = find_own_store(
         session.settings, create=bool(tool)
-    )  # under `fw ssh`, the setup must outlast the connection
+    )  # under `fw project ssh`, the setup must outlast the connection
     return Integrations(
         session.operations if own_store is None else session.get_cached(lambda _: session.open_store(own_store)),
         int(time.time()),

@@ -173,7 +173,7 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
         )
     raise PlatformError(
         f"the MCP server does not start: `{program} mcp` exited with status {finished.status}",
-        hint="run `fw mcp` to see the reason",
+        hint="run `fw agent mcp` to see the reason",
     )
 
 

@@ -1,4 +1,4 @@
-"""The entry for `fw mcp` in Codex's ``config.toml``."""
+"""The entry for `fw agent mcp` in Codex's ``config.toml``."""
 
 from __future__ import annotations
 

@@ -140,7 +140,7 @@ def strip_passwords(
         content = line[: comment.start()] if comment else line
         if _REFERENCE.search(content):
             error = setting_conflict_error(path, "it contains an fw:// reference instead of a URL")
-            error.hint = f"run `fw migrate --undo {quote_argument(path)}`, then try again"
+            error.hint = f"run `fw secret migrate --undo {quote_argument(path)}`, then try again"
             raise error
         for scheme, user, password, host, rest in _LOGIN.findall(content):
             found.setdefault((host, unquote(user)), {})[service_for(f"{scheme}{host}{rest}")] = unquote(password)

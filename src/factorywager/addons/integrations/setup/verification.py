@@ -96,7 +96,7 @@ class LoginVerifier:
                     why = _explain_failure(done, login, call)
                     break
         if (yield from self._is_locked(login)):
-            step = "fw vault unlock" if sys.platform == "linux" else "fw vault rekey --mode sealed"
+            step = "fw store unlock" if sys.platform == "linux" else "fw store rekey --mode sealed"
             raise LockedError(
                 f"cannot verify that {self._tool} can read {describe_login(login)}, because the store must be unlocked "
                 f"interactively; nothing was changed",

@@ -1,7 +1,7 @@
 """Revoke a lease, even if the command that uses it is still running.
 
-The command is not notified. Run `fw lease list` to see the active leases. If the server that issued a lease is gone
-for good, use `--forget` to remove the lease from the list.
+The command is not notified. Run `fw store lease list` to see the active leases. If the server that issued a lease is
+gone for good, use `--forget` to remove the lease from the list.
 """
 
 from __future__ import annotations
@@ -26,14 +26,18 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[LeasesRevoked]:
     if not options.leases:
-        raise ArgumentValueError("specify the lease to revoke", hint="run `fw lease list` to see the active leases")
+        raise ArgumentValueError(
+            "specify the lease to revoke", hint="run `fw store lease list` to see the active leases"
+        )
     with open_lease_ledger(session) as leases:
         every = session.run(leases.list_open())
         chosen: dict[str, LeaseJournal] = {}
         for name in options.leases:
             found = find_leases(every, name)
             if not found:
-                raise NotFoundError(f"lease {name!r} not found", hint="run `fw lease list` to see the active leases")
+                raise NotFoundError(
+                    f"lease {name!r} not found", hint="run `fw store lease list` to see the active leases"
+                )
             chosen.update({each.identity: each for each in found})
         ended: list[tuple[LeaseJournal, StoreError | None]] = []
         for journal in chosen.values():

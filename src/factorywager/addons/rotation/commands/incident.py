@@ -172,7 +172,7 @@ class IncidentRotation:
 
     def _report(self, steps: Mapping[Ref, Step], *, has_run: bool) -> Result[RotationsShown]:
         session, left = self._session, _list_open(steps)
-        commands = {"replace": "fw rotate {} --leaked", "revoke": "fw revoke {}"}
+        commands = {"replace": "fw rotate {} --leaked", "revoke": "fw secret revoke {}"}
         rows = [
             (
                 label_secret(session, ref),

@@ -55,7 +55,7 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
     for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
         if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
-            edit = f"`fw edit --store {other.operations.name} {format_ref_arguments(ref)}`"
+            edit = f"`fw secret edit --store {other.operations.name} {format_ref_arguments(ref)}`"
             session.output.warning(
                 f"{ref} in {other.place} also contains the old value and will not be updated; update it with {edit}"
             )
@@ -84,7 +84,7 @@ def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
 
 
 def _format_edit_command(session: Session, ref: Ref) -> str:
-    return f"`fw edit {format_ref_arguments(ref)}{session.store_option}`"
+    return f"`fw secret edit {format_ref_arguments(ref)}{session.store_option}`"
 
 
 def describe_rotation(session: Session, journal: Journal[RotationRecord], *, remind: bool = True) -> str:

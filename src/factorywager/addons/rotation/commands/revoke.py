@@ -1,8 +1,8 @@
 """Revoke a secret's previous values, or record that you have revoked them.
 
-`fw scan` and `fw prove` keep searching for a secret's previous values until they are revoked. GitHub, GitLab, Slack,
-npm, crates.io and Google can revoke a token that is sent to them, and this command asks before it sends one. For other
-issuers, it explains how to revoke the value and asks whether you have done so. The secret's current value is not
+`fw scan` and `fw audit prove` keep searching for a secret's previous values until they are revoked. GitHub, GitLab,
+Slack, npm, crates.io and Google can revoke a token that is sent to them, and this command asks before it sends one. For
+other issuers, it explains how to revoke the value and asks whether you have done so. The secret's current value is not
 changed.
 """
 
@@ -101,7 +101,7 @@ def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> 
             InteractionRequiredError,
             f"an old value may still be valid. {how}",
             ref,
-            hint=f"after revoking it, run `fw revoke {format_command_argument(session, ref)} --done`",
+            hint=f"after revoking it, run `fw secret revoke {format_command_argument(session, ref)} --done`",
         )
 
 

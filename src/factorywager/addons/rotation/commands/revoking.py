@@ -209,6 +209,7 @@ def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
     if left:
         then = f"{how} Then run" if how else "To try again, run"
         notes.append(
-            f"the old value stays valid until it is revoked. {then} `fw revoke {format_command_argument(session, ref)}`"
+            f"the old value stays valid until it is revoked. {then} "
+            f"`fw secret revoke {format_command_argument(session, ref)}`"
         )
     return notes

@@ -291,7 +291,7 @@ class ServerDriver(Generated):
                 f"the secret does not contain a {self.schemes[0]} password",
                 hint=f"try `--driver {others[0]}`, which matches the stored value"
                 if others
-                else "run `fw edit NAME` to view or change the value",
+                else "run `fw secret edit NAME` to view or change the value",
             )
         if len({access.login for access in wanted}) > 1:
             raise ambiguous_secret_error(access.name for access in wanted)

@@ -171,7 +171,7 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
         yield f"to revoke {subject}: {sentence}"
     for ref, source in sorted(replaced)[:_MAX_NAMED]:
         step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
+        step = step or f"run `fw secret revoke {_format_entry(session, ref, source)}`"
         yield f"a previous version of {_label_entry(session, report, ref)} may still be valid; {step}"
 
 
@@ -246,7 +246,7 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
         elif why == FORGOTTEN:
             session.output.warning(
                 f"did not search for the leaked value of {listing} because it is no longer stored; once it is revoked, "
-                f"run `fw revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
+                f"run `fw secret revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
             )
     if report.needs_values and report.has_no_secrets:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def open_main_store(session: Session) -> Operations:
-    """Open the store that has the keys of baselines and reports: under `fw ssh`, this machine's own if it has one."""
+    """Open the store for the keys of baselines and reports: under `fw project ssh`, this machine's own, if any."""
     own_store = find_own_store(session.settings)
     return session.operations if own_store is None else session.open_store(own_store)
 

@@ -1,7 +1,7 @@
 """Sync your store with a remote: pull its changes and push yours.
 
 A secret that changed on both sides is a conflict, and neither side is modified. Deletions are synced only with
-`--prune`, or if the manifest allows them. An interrupted sync resumes on the next run. Use `fw sync undo` to
+`--prune`, or if the manifest allows them. An interrupted sync resumes on the next run. Use `fw store sync --undo` to
 undo the last sync.
 """
 
@@ -43,7 +43,7 @@ FORMAT: Final = StoredFormat("the sync plan", 1)
 class Options(SyncOptions):
     EXCLUSIVE = tuple(("plan", name) for name in DEFAULT_CONSENT._fields)
 
-    plan: str | None = option("--plan", "FILE", "apply exactly the plan saved by `fw sync plan --save`")
+    plan: str | None = option("--plan", "FILE", "apply exactly the plan saved by `fw store sync --save`")
     yes: bool = flag("--yes", "-y", help="do not ask for confirmation")
 
 
@@ -97,5 +97,5 @@ def _read_saved_plan(path: str, timeout: float) -> tuple[str, SyncConsent]:
         return str(document["seal"]), SyncConsent(**document["allowed"])
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, CorruptError):
         raise ArgumentValueError(
-            f"{path} is not a valid sync plan", hint="create one with `fw sync plan --save FILE`"
+            f"{path} is not a valid sync plan", hint="create one with `fw store sync --save FILE`"
         ) from None

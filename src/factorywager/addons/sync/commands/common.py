@@ -149,7 +149,7 @@ def list_notes(plan: ChangePlan) -> tuple[str, ...]:
     """Lines about variables that are stored twice, and about a store that was restored from a copy."""
     duplicate_notes = tuple(
         f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
-        f"right value in {variable}, delete {entry} (both with --service), then run `fw sync apply --prune`"
+        f"right value in {variable}, delete {entry} (both with --service), then run `fw store sync --prune`"
         for entry, variable in plan.twins.items()
     )
     if plan.older is None:

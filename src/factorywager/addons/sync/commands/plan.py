@@ -1,7 +1,7 @@
-"""Preview the changes that `fw sync apply` would make.
+"""Preview the changes that `fw store sync` would make.
 
 Remotes are declared in the manifest as `[sync.NAME]`. Only values that changed since the last sync are read.
-`--save` writes the plan to a file that contains no secret values. `fw sync apply --plan` applies it later, and
+`--save` writes the plan to a file that contains no secret values. `fw store sync --plan` applies it later, and
 fails if either side has changed since.
 """
 

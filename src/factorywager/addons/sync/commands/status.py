@@ -1,6 +1,6 @@
 """List the project's remotes and when each was last synced.
 
-This command does not contact the remotes. Use `fw sync plan` to see pending changes.
+This command does not contact the remotes. Use `fw store sync --dry-run` to see pending changes.
 """
 
 from __future__ import annotations

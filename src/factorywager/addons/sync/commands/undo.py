@@ -1,4 +1,4 @@
-"""Undo the last `fw sync apply` on both sides.
+"""Undo the last `fw store sync` on both sides.
 
 A sync can be undone for 30 days. Secrets that have changed since then are skipped.
 """

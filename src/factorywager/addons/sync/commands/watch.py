@@ -1,6 +1,6 @@
 """Keep pulling changes from a remote until you press Ctrl-C.
 
-With `--push`, local changes are pushed too. Deletions and conflicts are handled as in `fw sync apply`. If the
+With `--push`, local changes are pushed too. Deletions and conflicts are handled as in `fw store sync`. If the
 remote is unreachable, the command keeps retrying. With `--json`, it prints one line of JSON each time something
 changes.
 """

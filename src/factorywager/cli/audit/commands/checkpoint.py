@@ -4,8 +4,8 @@ Keep the checkpoint where software running as you cannot change it: with a colle
 in OpenBao (`--openbao`), or with a trusted timestamp (`--stamp`). Later, `fw audit verify --checkpoint FILE` compares
 the log with it. Checkpoints in OpenBao are compared automatically.
 
-The format is the one used by transparency logs (c2sp.org/tlog-checkpoint). `fw prove --public-key` prints the key that
-verifies the signature.
+The format is the one used by transparency logs (c2sp.org/tlog-checkpoint). `fw audit prove --public-key` prints the key
+that verifies the signature.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 class Options(CommonOptions):
     name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "version number from `fw history` (default: the previous version)", read=parse_version_number
+        "VERSION", "version number from `fw secret history` (default: the previous version)", read=parse_version_number
     )
     other: int | None = optional(
         "OTHER", "version to compare it with (default: the current version)", read=parse_version_number

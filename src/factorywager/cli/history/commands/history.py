@@ -1,7 +1,7 @@
 """List a secret's current version and up to nine previous versions, without their values.
 
-Use `fw get NAME --version VERSION` to print a version, `fw diff` to compare two, and `fw restore` to roll back. The
-vault records every change. In the system keyring, only changes made by FactoryWager are recorded.
+Use `fw get NAME --version VERSION` to print a version, `fw secret diff` to compare two, and `fw secret restore` to roll
+back. The vault records every change. In the system keyring, only changes made by FactoryWager are recorded.
 """
 
 from __future__ import annotations

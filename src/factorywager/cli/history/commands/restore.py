@@ -1,7 +1,7 @@
 """Restore a previous version of a secret.
 
-The restored value is saved as a new version, so running `fw restore NAME` again undoes the restore. To restore a backup
-file, use `fw vault restore`.
+The restored value is saved as a new version, so running `fw secret restore NAME` again undoes the restore. To restore a
+backup file, use `fw store restore`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 class Options(DryRunOptions):
     name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "version number from `fw history` (default: the previous version)", read=parse_version_number
+        "VERSION", "version number from `fw secret history` (default: the previous version)", read=parse_version_number
     )
 
 

@@ -4,7 +4,7 @@ A trusted project can run the commands in its manifest, load variables into your
 the project, and use your credentials with the servers that it lists. Review the manifest first.
 
 Trust applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
-after a `git pull`. Use `fw deny` to withdraw it.
+after a `git pull`. Use `fw project deny` to withdraw it.
 
 With `--shell`, the shell hook (`fw hook`) loads the project's variables when you enter its directory, so every program
 that you start there gets the secrets. This choice is yours alone, and is not written to the manifest. In a monorepo, it
@@ -29,7 +29,9 @@ if TYPE_CHECKING:
 
 
 class Options(DryRunOptions, ProjectOptions):
-    shell: bool = flag("--shell", help="let the shell hook load the variables that `fw run` passes, until `fw deny`")
+    shell: bool = flag(
+        "--shell", help="let the shell hook load the variables that `fw run` passes, until `fw project deny`"
+    )
 
 
 def run(session: Session, options: Options) -> Result[Allowed]:
@@ -65,7 +67,8 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         exception = f" except {', '.join(files)} (passed as files)" if files else ""
         return (
-            f"The shell hook (`fw hook`) will load the project's variables{exception}, until you run `fw deny`.{also}"
+            f"The shell hook (`fw hook`) will load the project's variables{exception}, "
+            f"until you run `fw project deny`.{also}"
         )
     if names := list_deliverable(project.manifest, "shell"):
         return f"The shell hook (`fw hook`) will load {', '.join(names)} in this directory."

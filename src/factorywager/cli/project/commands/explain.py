@@ -50,7 +50,7 @@ _KEY_DESCRIPTIONS = {
     "chain": "the sources to search, until one has a value",
     "name": "the secret's name in the store",
 }
-_RECEIVERS = {"shell": "the shell hook", "run": "`fw run`", "broker": "`fw run --broker`", "get": "`fw get`"}
+_RECEIVERS = {"shell": "the shell hook", "run": "`fw run`", "broker": "`fw agent run`", "get": "`fw get`"}
 
 
 class Options(ReadingOptions):

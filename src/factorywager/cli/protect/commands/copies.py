@@ -73,7 +73,7 @@ def _find_in_entries(
 def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> Iterator[str]:
     directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
     paths = {os.path.relpath(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
-    for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw env-file`
+    for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw project env-file`
         with suppress(OSError), open(path, "rb") as file:
             for label in _list_contained(session, plans, file.read(_MAX_DOTENV_SIZE)):
                 yield f"the file {path} contains {label}"

@@ -77,7 +77,7 @@ def run(session: Session, options: Options) -> Result[Protection]:
     if not can_protect(store):
         raise ArgumentValueError(
             f"secrets in the {store} store cannot be protected",
-            hint="protection works in the keyring and in the vault; use `fw copy` to copy the secret there",
+            hint="protection works in the keyring and in the vault; use `fw secret copy` to copy the secret there",
         )
     if not (selects or options.add_key or options.rekey):
         return _list_protected(session, options)
@@ -197,7 +197,7 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
             raise CorruptError(
                 f"the key for protected secrets is {'damaged' if records.damaged else 'missing'}, and these need it: "
                 f"{_list_labels(session, orphans)}",
-                hint="restore it with `fw vault restore FILE`, or delete these secrets and store new values",
+                hint="restore it with `fw store restore FILE`, or delete these secrets and store new values",
             )
         has_passphrase = options.passphrase_file is not None or not options.add_key
         if has_passphrase:

@@ -62,7 +62,7 @@ class PendingDeclaration(NamedTuple):
 
     def apply(self, *, dry_run: bool) -> str:
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
-        by_hand = f"run `fw add {self.variable}` so that `fw run` passes it to your app"
+        by_hand = f"run `fw project add {self.variable}` so that `fw run` passes it to your app"
         if self.root is None:
             return by_hand
         keys = {} if self.entry is None else {"name": self.entry}
@@ -82,6 +82,6 @@ def advise_sharing(session: Session, pending: PendingDeclaration) -> list[str]:
     if pending.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
         return []
     return [
-        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw copy "
+        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw secret copy "
         f"{pending.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
     ]

@@ -1,10 +1,11 @@
 """Delete a secret and its previous versions.
 
 At a terminal you are asked to confirm, unless you pass `--yes`. Scripts are never asked. The command fails if the
-secret does not exist, and warns about files in which `fw import` or `fw migrate` wrote a reference to the secret.
+secret does not exist, and warns about files in which `fw import` or `fw secret migrate` wrote a reference to the
+secret.
 
-In the keyring and the vault, `fw restore` cannot bring a deleted secret back. The undo data of imports and rotations is
-kept, and some remote stores keep deleted secrets for a while; `fw purge` removes those too.
+In the keyring and the vault, `fw secret restore` cannot bring a deleted secret back. The undo data of imports and
+rotations is kept, and some remote stores keep deleted secrets for a while; `fw secret purge` removes those too.
 
 In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
 still find a value, for example in the service shared by all projects, a warning says where.

@@ -1,7 +1,7 @@
 """Search all services for secrets whose name or service contains TEXT, and print references to them.
 
-You can use a reference wherever a name is expected, for example `fw get "$(fw find stripe)"`. The search ignores case
-and accents, and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
+You can use a reference wherever a name is expected, for example `fw get "$(fw secret find stripe)"`. The search ignores
+case and accents, and treats `_` and `-` as equal. In a project, it also matches variable names and descriptions.
 """
 
 from __future__ import annotations

@@ -43,7 +43,10 @@ class ValueOptions(ClipboardOptions):
 class Options(ValueOptions):
     name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
     version: int | None = option(
-        "--version", "VERSION", "print a previous version, as numbered by `fw history`", read=parse_version_number
+        "--version",
+        "VERSION",
+        "print a previous version, as numbered by `fw secret history`",
+        read=parse_version_number,
     )
     lines: str | None = option(
         "--lines", "WHICH", "print or copy only the first line, or all lines", choices=("first", "all")

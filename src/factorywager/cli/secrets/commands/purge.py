@@ -1,8 +1,8 @@
 """Delete a secret, its history and its undo data, and list the places where the value may still exist.
 
-Some remote stores (AWS, Azure, OpenBao) can recover a secret after `fw delete`, but not after `fw purge`. Purging also
-removes the undo data that imports, rotations, syncs and integrations keep for the secret. Those imports, rotations and
-syncs can no longer be undone.
+Some remote stores (AWS, Azure, OpenBao) can recover a secret after `fw delete`, but not after `fw secret purge`.
+Purging also removes the undo data that imports, rotations, syncs and integrations keep for the secret. Those imports,
+rotations and syncs can no longer be undone.
 
 To find plaintext copies, run `fw scan` first: it cannot search for a value that has been purged.
 """

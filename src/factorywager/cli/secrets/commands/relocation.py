@@ -1,4 +1,4 @@
-"""The shared implementation of `fw copy` and `fw rename`: find the target, confirm, copy, and warn about
+"""The shared implementation of `fw secret copy` and `fw secret move`: find the target, confirm, copy, and warn about
 the old name.
 """
 

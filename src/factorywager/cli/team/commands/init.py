@@ -51,10 +51,10 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
         if os.path.lexists(".env"):
             yield "run `fw import --store team` to move the secrets from .env to the team file"
         else:
-            yield "run `fw init` to create a manifest that uses the team file"
+            yield "run `fw project init` to create a manifest that uses the team file"
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
         yield f"could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}"
     else:
         yield f"{options.tense('updated', 'update')} {changed} to use the team file"
         if not options.dry_run:
-            yield "run `fw allow`, then `fw sync apply`, to copy the project's secrets to the team file"
+            yield "run `fw allow`, then `fw store sync`, to copy the project's secrets to the team file"

@@ -1,6 +1,6 @@
 """List the versions of a secret in the vault, without their values.
 
-This is a deprecated alias for `fw history --store vault`.
+This is a deprecated alias for `fw secret history --store vault`.
 """
 
 from __future__ import annotations

@@ -42,7 +42,7 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
 
         return move_projects(session, options)
     if options.undo:
-        raise ArgumentValueError("--undo needs --move-projects", hint="run `fw vault init --move-projects --undo`")
+        raise ArgumentValueError("--undo needs --move-projects", hint="run `fw store init --move-projects --undo`")
     mode = Mode(options.mode) if options.mode else session.make_vault(session.settings).access.keys.pin.mode()
     status = session.run(current.vault(session).init(mode, make_passphrase_prompt(session)))
     return make_status_result(

@@ -38,7 +38,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
         if status.exists and status.mode is not Mode.SEALED and not options.undo:
             raise ConflictError(
                 f"you already have a vault, and its key mode is {status.mode}; nothing was changed",
-                hint="run `fw vault rekey --mode sealed`, then run this command again",
+                hint="run `fw store rekey --mode sealed`, then run this command again",
             )
         move = ProjectMove(store, operations, to_vault=not options.undo)
         services, counts = _plan_move(session, store, options)
@@ -75,7 +75,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
     if not options.undo:
         notes = [
             f"Moved {count_text}. New projects will use the vault too. Restart programs that use the library.",
-            "Undo: fw vault init --move-projects --undo",
+            "Undo: fw store init --move-projects --undo",
         ]
     return Result(lambda: build_status_document(final_status), note=notes)
 
@@ -87,7 +87,7 @@ def _check_store(session: Session, options: Options) -> None:
         raise ArgumentValueError(
             f"--move-projects is for the system keyring, but the {name} store is in use",
             hint="run it on your desktop, without --store and FACTORYWAGER_STORE; if the vault is your default store, "
-            "`fw vault rekey --mode sealed` is all you need",
+            "`fw store rekey --mode sealed` is all you need",
         )
 
 

@@ -47,9 +47,9 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
     lines = [*_describe_lost_entries(result), *(line for each in records for line in _describe_lost_records(each))]
     failure = None
     if lines:
-        hint = "run `fw vault restore FILE` to restore it from a backup, or recover it from a team file or a remote"
+        hint = "run `fw store restore FILE` to restore it from a backup, or recover it from a team file or a remote"
         if any(each.failure for each in records) and not options.start_anew:
-            hint = "run `fw vault repair --start-anew` to set aside the files that cannot be opened"
+            hint = "run `fw store repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
     entries = format_count(result.entries, "secret")
     answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"

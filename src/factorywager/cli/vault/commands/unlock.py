@@ -1,6 +1,6 @@
 """Enter the vault's passphrase once, and keep the vault unlocked for a while.
 
-Linux only: the key is held in the kernel keyring until it expires or you run `fw vault lock`.
+Linux only: the key is held in the kernel keyring until it expires or you run `fw store lock`.
 """
 
 from __future__ import annotations

@@ -1,0 +1,25 @@
+"""Messages and help name commands as `fw help` does, not by a hidden alias."""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+
+import factorywager
+from factorywager.cli.registry import GROUPED
+
+_HIDDEN = {*GROUPED, "vault", "sync", "lease", "rule", "run --broker", "export --all"} - {"allow"}
+_MENTION = re.compile(rf"\bfw ({'|'.join(_HIDDEN)})(?![\w-])")
+_DEPRECATED = "fw vault restore NAME VERSION"  # its warning has to name it
+
+
+def test_no_message_names_a_hidden_alias() -> None:
+    found = []
+    for path in Path(factorywager.__file__).parent.rglob("*.py"):
+        text = path.read_text(encoding="utf-8")
+        for node in ast.walk(ast.parse(text)) if "fw" in text else ():
+            if isinstance(node, ast.Constant) and isinstance(node.value, str):
+                words = " ".join(node.value.split()).replace(_DEPRECATED, "")
+                found += [f"{path}:{node.lineno}: {match[0]}" for match in _MENTION.finditer(words)]
+    assert found == []
