@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..cli.output import is_new_notice
 from ..errors import FactoryWagerError
+from ..model.home import user_home
 from ..model.settings import has_broker_address
 from ..project.location import get_current_directory
 from ..system.files.reading import read_regular_file
@@ -53,7 +54,12 @@ def _explain_no_values(project: Project | None) -> str:
     if file is not None:
         advice = f"run `fw import` to import the secrets in {file}"
     elif apps := [path for pattern in _APPS for path in glob(pattern)]:
-        advice = f"run `fw import` here to import the secrets of {os.path.dirname(min(apps))} and any other apps"
+        app = os.path.dirname(min(apps))
+        is_home = os.path.realpath(os.curdir) == os.path.realpath(user_home() or os.sep)
+        if not is_home and any(map(os.path.exists, (".git", "package.json"))):
+            advice = f"run `fw import` here to import the secrets of {app} and any other apps"
+        else:  # `import` searches the folders only in a project
+            advice = f"run `fw import` in {app} to import its secrets, then run your command there"
     else:
         advice = "run `fw project init` to create a project, then `fw project add NAME` to declare a secret"
     return f"no factorywager.toml found in {directory}, so {consequence}; {advice}"
