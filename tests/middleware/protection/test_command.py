@@ -329,9 +329,9 @@ def test_set_up_recovery_and_undo_at_a_terminal(command: CommandLine) -> None:
             terminal.type(f"{passphrase}\n")
 
     terminal = at_terminal(command, "protect", "token")
-    choose(terminal, "the first passphrase")
     terminal.expect("This deletes 1 previous version. Continue?")
     terminal.type("y\n")
+    choose(terminal, "the first passphrase")
     assert terminal.end() == 0
     words = re.findall(r"\d+ ([a-z]+)", terminal.screen.partition("shown again.")[2].partition("If you")[0])
     assert command("protect", "--undo", "token").status == 5
@@ -357,3 +357,18 @@ def test_the_rotate_hint_repeats_the_service_option(fw: Fw, store: Store) -> Non
     status, _, said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase")
     assert status == 0
     assert f"rotate {KEY.name} --service {SERVICE}`" in said
+
+
+@pytest.mark.external
+def test_declining_on_first_use_shows_no_sheet_and_saves_no_key(command: CommandLine) -> None:
+    for value in (OLD, VALUE):
+        assert command("set", "token", stdin=value.encode()).status == 0
+    (command.directory / "phrase").touch(0o600)
+    (command.directory / "phrase").write_text("a passphrase of several words\n")
+    terminal = at_terminal(command, "protect", "token", "--passphrase-file", "phrase")
+    terminal.expect("Continue?")
+    terminal.type("n\n")
+    assert terminal.end() != 0
+    assert "nothing was changed" in terminal.screen
+    assert "Recovery sheet" not in terminal.screen
+    assert json.loads(command("protect", "--json").out)["methods"] == []

@@ -252,5 +252,9 @@ def _format_sheet(key: PrivateKey, sheet: Sheet, count: int) -> str:
     end = ["These words decrypt backups made with this public key:", str(key.public)]
     end += ["", "To restore a backup, run: fw store restore FILE"]
     if count == 1:
-        end += ["Without FactoryWager, save the line below as KEY and run: age --decrypt --identity KEY FILE", str(key)]
+        end += [
+            "Without FactoryWager, save the last line as KEY and run:",
+            "age --decrypt --identity KEY FILE",
+            str(key),
+        ]
     return "\n".join([title, "", *format_words(sheet), "", *end])

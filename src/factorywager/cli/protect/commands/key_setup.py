@@ -86,12 +86,14 @@ def create_key(
         checked.list_keys(checked.unlock(option, [sheet_key, *passphrases]))
     lines = [
         f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
-        "Write down these twenty words and keep them off this computer. They are not shown again.",
+        "Write down these twenty words and keep them off this computer.",
+        "They are not shown again.",
         "",
         *format_words(sheet),
         "",
         f"If you lose the {'passphrase' if has_passphrase else 'key'}, run `fw protect --rekey` and enter the words.",
-        f"For the age command, they stand for this key: {sheet_key}",
+        "For the age command, they stand for this key:",
+        str(sheet_key),
     ]
     write_stderr("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
     _store_record(session, record)

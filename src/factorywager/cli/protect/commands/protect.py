@@ -38,9 +38,10 @@ from ....operations.limits import PlannedEntry, require_fit
 from ....system.files import lock
 from ....system.files.private import make_directory
 from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
+from ...output import STDOUT
 from ...results import Result, Table
 from ...secrets.labels import label_secret
-from ...secrets.naming import format_command_argument
+from ...secrets.naming import find_variable, format_command_argument
 from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
 from ...secrets.purging import list_journal_kinds
 from ...session import Session
@@ -128,9 +129,10 @@ def _list_protected(session: Session, options: Options) -> Result[Protection]:
     refs = [
         ref for ref in _find_all_protected(session) if not session.has_named_service or ref.service in session.services
     ]
+    rows = [(ref.service, (os.isatty(STDOUT) and find_variable(session, ref)) or ref.name) for ref in refs]
     return Result(
         lambda: _describe(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
-        table=Table(("SERVICE", "NAME"), refs) if refs else None,
+        table=Table(("SERVICE", "NAME"), rows) if refs else None,
         note=() if refs else "No protected secrets. Run `fw protect NAME` to protect one.",
     )
 
@@ -148,12 +150,13 @@ def _protect(
             to_encrypt.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(dummy_key, ref, value)))
     hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
     session.run(require_fit(session.operations, to_encrypt, lambda *_: hint))
-    _prepare_key(session, options, records)
+    _check_key(session, options, records)
     changed = [plan for plan in plans if plan.readable]
     remaining_copies = list_remaining_copies(session, changed, others)
     unprotected = [describe_place(each) for each in others if not each.is_protected]
     if losses := _describe_losses(plans):
         session.confirm(plans[0].ref, f"This deletes {losses}. Continue?")
+    _prepare_key(session, options, records)
     if not options.dry_run:
         for plan in plans:
             session.run(protect_entry(session.operations, plan))
@@ -168,7 +171,7 @@ def _protect(
         labels = _list_labels(session, [plan.ref for plan in changed])
         name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
         notes.append(f"{options.tense('protected', 'protect').capitalize()} {labels}{deleted}.")
-        notes += [f"Not removed: {each}" for each in remaining_copies]
+        notes += ["Readable copies may still exist:", *(f"  {each}" for each in remaining_copies)]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")
     notes += [f"Not protected: {each}" for each in unprotected]
     for plan in changed:
@@ -190,8 +193,12 @@ def _choose_status(others: Sequence[ValueLocation]) -> int:
     )
 
 
-def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
-    """Create the store's key if it has none, and add the key files."""
+def _wants_passphrase(options: Options) -> bool:
+    return options.passphrase_file is not None or not options.add_key
+
+
+def _check_key(session: Session, options: Options, records: KeyRecords) -> None:
+    """Fail before any question if the store needs a new key and cannot get one."""
     if not records.active:
         if orphans := _find_all_protected(session):
             raise CorruptError(
@@ -199,15 +206,20 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
                 f"{_list_labels(session, orphans)}",
                 hint="restore it with `fw store restore FILE`, or delete these secrets and store new values",
             )
-        has_passphrase = options.passphrase_file is not None or not options.add_key
-        if has_passphrase:
+        if _wants_passphrase(options):
             require_new_passphrase(session, options.passphrase_file)
-        if not options.dry_run:
-            create_key(session, options.passphrase_file, options.add_key, has_passphrase=has_passphrase)
-        return
-    if options.passphrase_file is not None:
+    elif options.passphrase_file is not None:
         session.output.warning("--passphrase-file has no effect: a passphrase is already set (--rekey changes it)")
-    for record in records.active if options.add_key and not options.dry_run else ():
+
+
+def _prepare_key(session: Session, options: Options, records: KeyRecords) -> None:
+    """Create the store's key if it has none, and add the key files."""
+    if options.dry_run:
+        return
+    if not records.active:
+        create_key(session, options.passphrase_file, options.add_key, has_passphrase=_wants_passphrase(options))
+        return
+    for record in records.active if options.add_key else ():
         add_key_files(session, record, open_key(session, record, options.sheet), options.add_key)
 
 
