@@ -367,14 +367,14 @@ def searched(filled: CommandLine) -> CommandLine:
 @pytest.mark.parametrize(
     ("line", "status", "words"),
     [
-        (("scan", ".", "--write-baseline", "accepted.json"), 0, "would write baseline accepted.json with 1 accepted"),
-        (("scan", "--install-hook"), 0, "would install git hooks that scan every commit and push"),
+        (("scan", ".", "--write-baseline", "accepted.json"), 0, "Would write baseline accepted.json with 1 accepted"),
+        (("scan", "--install-hook"), 0, "Would install git hooks that scan every commit and push"),
         (
             ("prove", ".", "--html"),
             20,
-            "dry run: this would print an HTML report, sealed with new keys that would be saved",
+            "Dry run: this would print an HTML report, sealed with new keys that would be saved",
         ),
-        (("prove", ".", "--json"), 20, "dry run: this would print a JSON report"),
+        (("prove", ".", "--json"), 20, "Dry run: this would print a JSON report"),
         (("prove", "."), 20, "a text report changes nothing"),
         (("scan", "."), 20, "a scan changes nothing"),
     ],

@@ -82,7 +82,7 @@ def shop(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "shop"\nservice = "local.shop"\n[secrets.API_TOKEN]\n'
     )
-    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("stored API_TOKEN in the vault\n")
+    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("Stored API_TOKEN in the vault.\n")
     return command
 
 

@@ -107,7 +107,7 @@ def test_list_filters_counts_and_names(command: CommandLine) -> None:
     assert [entry["name"] for entry in shown] == ["db-port"]
     nothing = command("list", "x*")
     assert (nothing.status, nothing.out) == (0, b"")
-    assert "no secrets matching x*" in nothing.err
+    assert "No secrets matching x*" in nothing.err
     assert command("list", "--count", "x*").out == b"0\n"
 
 

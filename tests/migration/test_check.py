@@ -278,9 +278,9 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
 def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLine) -> None:
     for name in ("PORT", "port"):
         done = project("set", name, stdin=b"8000")
-        assert done.err.splitlines()[-1] == "stored PORT in the vault"
+        assert done.err.splitlines()[-1] == "Stored PORT in the vault."
         assert "warning" not in done.err  # of the service, which the project's file chose
-    assert "stored p/another" in project("set", "another", stdin=b"8000").err
+    assert "Stored p/another" in project("set", "another", stdin=b"8000").err
 
 
 def test_setup_says_how_a_value_that_is_there_is_replaced(project: CommandLine) -> None:

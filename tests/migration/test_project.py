@@ -118,7 +118,7 @@ def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLi
     _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("get", "database-url").out == b"postgres://app:made-up@db/shop\n"
-    assert "stored local." in shop("set", "other", stdin=b"x").err
+    assert "Stored local." in shop("set", "other", stdin=b"x").err
     assert shop("migrate", "--forget").status == 0
     assert shop("get", "database-url").status == 0
     assert shop("migrate", "--secrets").status == 0
@@ -131,7 +131,7 @@ def test_undo_gives_the_folder_its_former_place(shop: CommandLine) -> None:
     _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("migrate", "--undo").status == 0
-    assert "stored com.factorywager.cli/other" in shop("set", "other", stdin=b"x").err
+    assert "Stored com.factorywager.cli/other" in shop("set", "other", stdin=b"x").err
 
 
 @pytest.mark.parametrize("shared", ["made-up", "of another folder"])
@@ -226,7 +226,7 @@ def test_a_folder_keeps_its_place_while_another_migration_has_values_there(comma
     _, first, _ = json.loads(inner("migrate", "--list", "--json").out)["migrations"]
     assert inner("migrate", "--undo", "--run", first["run"]).status == 0
     assert inner("get", "two-token").out.decode() == f"{_TOKEN}\n"
-    assert "stored local.inner/" in inner("set", "THREE_TOKEN", stdin=b"x").err
+    assert "Stored local.inner/" in inner("set", "THREE_TOKEN", stdin=b"x").err
 
 
 def test_a_folder_whose_record_could_have_no_name_has_none(shop: CommandLine) -> None:

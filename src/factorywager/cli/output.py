@@ -262,6 +262,11 @@ def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
     return "\n".join(wrap_lines(line, terminal_width(descriptor), indent))
 
 
+def format_sentence(clause: str) -> str:
+    """Return a clause as a sentence, for a text that also appears in a hint or in JSON."""
+    return f"{clause[:1].upper()}{clause[1:]}."
+
+
 def write_stderr(text: str, end: str = "\n") -> None:
     """Write a line to stderr.  A failure is ignored: there is nowhere left to report it."""
     stream = sys.stderr

@@ -51,7 +51,7 @@ def test_a_passphrase_brings_everything_back(command: CommandLine, new: CommandL
     assert (file.stat().st_mode & 0o777, document["size"]) == (0o600, file.stat().st_size)
     wrong = new("vault", "restore", "file", stdin=b"something else")
     assert (wrong.status, wrong.err.splitlines()[0]) == (7, "error: cannot decrypt file with this passphrase")
-    assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith("would restore 1 of 1 secret to")
+    assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith("Would restore 1 of 1 secret to")
     assert new("get", "token").status == 3
     done = new("vault", "restore", "file", stdin=_PHRASE)
     assert done.status == 0, done.err
@@ -91,7 +91,7 @@ def test_what_can_be_undone_can_be_undone_on_the_new_computer(command: CommandLi
     assert command("rotate", "token", "--driver", "generated").status == 0
     assert command("vault", "backup", "file", "--to", key).status == 0
     done = new("vault", "restore", "file", "--key", "key")
-    assert "also restored the records of 1 earlier run" in done.err
+    assert "Also restored the records of 1 earlier run" in done.err
     assert new("rotate", "token", "--undo").status == 0
     assert new("get", "token").out == b"one\n"
     # again, beside a run of its own, whose fingerprints are made with another key
@@ -172,7 +172,7 @@ def test_newer_values_stay_and_are_named(command: CommandLine, key: str) -> None
     done = command("vault", "restore", "file", "--key", "key")
     assert done.status == 0
     assert done.out.decode().splitlines()[1].split()[:3] == ["newer", "here", "com.factorywager.cli/changed"]
-    assert "restored 1 of 3 secrets" in done.err
+    assert "Restored 1 of 3 secrets" in done.err
     assert command("get", "changed").out == b"new\n"
     assert command("get", "gone").out == b"old\n"
 
@@ -204,7 +204,7 @@ def test_a_home_that_cannot_be_written_to_can_be_saved(command: CommandLine, key
     assert command("set", "token", stdin=b"one").status == 0
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     done = command("vault", "backup", "file", "--to", key)
-    assert (done.status, done.err) == (0, "backed up 1 secret from the vault store to file\n")
+    assert (done.status, done.err) == (0, "Backed up 1 secret from the vault store to file.\n")
 
 
 def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, key: str) -> None:
@@ -219,7 +219,7 @@ def test_who_has_nothing_but_a_key_for_teams_keeps_it(command: CommandLine, new:
     """A colleague who reads the team's file has no other entry, and could read nothing on a new computer."""
     public = command("team", "key").out
     made = command("vault", "backup", "file", "--to", key)
-    assert (made.status, made.err) == (0, "backed up 1 secret from the vault store to file\n")
+    assert (made.status, made.err) == (0, "Backed up 1 secret from the vault store to file.\n")
     done = new("vault", "restore", "file", "--key", "key")
     assert done.status == 0, done.err
     assert new("team", "key").out == public
@@ -239,7 +239,7 @@ def test_no_backup_goes_for_one_whose_words_nobody_has_read(command: CommandLine
     assert command("vault", "backup", "folder", "--to", key).status == 0
     made = json.loads(command("vault", "backup", "folder", "--sheet", "--keep", "1", "--json").out)
     assert (len(made["sheets"]), made["removed"]) == (1, [])
-    assert "removed 1 older backup" in command("vault", "backup", "folder", "--sheet", "--keep", "2").err
+    assert "Removed 1 older backup" in command("vault", "backup", "folder", "--sheet", "--keep", "2").err
 
 
 def test_a_folder_keeps_the_latest_backups_of_this_computer(command: CommandLine, key: str) -> None:

@@ -243,8 +243,8 @@ def test_how_a_credential_is_revoked_is_said_wherever_one_is_reported(command: C
     by_name = {token.name: token.revoke for token in TOKENS}
     github, npm = by_name["GitHub personal access token"], by_name["npm token"]
     done = command("scan", "--unknown", "f")
-    assert f"to revoke com.factorywager.cli/token: {github}" in done.err
-    assert f"to revoke the npm token: {npm}" in done.err
+    assert f"To revoke com.factorywager.cli/token: {github}" in done.err
+    assert f"To revoke the npm token: {npm}" in done.err
     found = json.loads(command("scan", "--unknown", "--json", "f").out)["found"]
     assert [each["revoke"] for each in found] == [github, npm]
     results = json.loads(command("scan", "--unknown", "--sarif", "f").out)["runs"][0]["results"]

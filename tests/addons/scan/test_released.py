@@ -60,7 +60,7 @@ def test_a_report_verifies_until_it_is_changed(form: str, store: CommandLine) ->
     path = _RELEASED / f"report.{form}"
     done = store("prove", "--verify", str(path))
     assert done.status == 0
-    assert "valid seal: found 8 plaintext copies" in done.err
+    assert "Valid seal: found 8 plaintext copies" in done.err
     forged = store.directory / "forged"
     forged.write_bytes(path.read_bytes().replace(b'"line": 2', b'"line": 3', 1))
     assert store("prove", "--verify", "forged").status == 7

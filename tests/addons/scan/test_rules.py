@@ -71,7 +71,7 @@ def test_what_an_option_leaves_out_is_in_the_report(
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
     done = command("scan", str(tree), *options, "--verbose")
-    assert f"excluded by {by}" in done.err
+    assert f"Excluded by {by}" in done.err
 
 
 def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: Path) -> None:

@@ -20,7 +20,7 @@ def test_skipped_paths_are_counted_and_verbose_lists_them(command: CommandLine) 
     done = command("scan", "work")
     assert done.status == 0
     assert done.err == "No plaintext copies of 1 secret found (searched 1 file; 1 path skipped, see --verbose).\n"
-    assert "skipped work/link: symbolic link" in command("scan", "work", "--verbose").err.splitlines()
+    assert "Skipped work/link: symbolic link" in command("scan", "work", "--verbose").err.splitlines()
 
 
 def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command: CommandLine) -> None:
@@ -30,7 +30,7 @@ def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command
     summary, path = done.err.splitlines()
     assert done.status == EXIT_UNSEARCHED
     assert summary.startswith("No plaintext copies of 1 secret found, but the scan is incomplete")
-    assert path == "skipped work/a.7z: unsupported archive format: 7z"
+    assert path == "Skipped work/a.7z: unsupported archive format: 7z"
 
 
 def test_a_finding_in_a_project_is_shown_under_its_variable(command: CommandLine) -> None:

@@ -285,7 +285,7 @@ def test_without_a_clipboard(variables: dict[str, str], said: str, token: Comman
 def test_a_generated_value_that_cannot_be_copied_is_stored(token: CommandLine) -> None:
     require("xclip")
     done = token("set", "new", "--generate", "--copy", env={"DISPLAY": ":9999"})
-    assert (done.status, "stored com.factorywager.cli/new" in done.err) == (17, True)
+    assert (done.status, "Stored com.factorywager.cli/new" in done.err) == (17, True)
     assert len(token("get", "new").out) == 33
 
 

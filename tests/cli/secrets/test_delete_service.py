@@ -37,7 +37,7 @@ def test_only_the_named_service_is_deleted(filled: CommandLine) -> None:
     [
         ("--all --yes", 2, "--all requires --service"),
         ("--all --service local.shop", 2, "would delete 2 secrets of local.shop"),
-        ("--all --service local.shop --dry-run", 0, "would delete 2 secrets of local.shop"),
+        ("--all --service local.shop --dry-run", 0, "Would delete 2 secrets of local.shop"),
         ("a --all --service local.shop --yes", 2, "--all"),
         ("--service local.shop --yes", 2, "missing argument: NAME"),
     ],
@@ -51,7 +51,7 @@ def test_internal_services_need_the_option(command: CommandLine) -> None:
     team = ("--service", "com.factorywager.team")
     assert command("set", "key", *team, "--internal", stdin=b"example-value").status == 0
     assert command("delete", "--all", *team, "--yes").status == 2
-    assert "deleted 1 secret of" in command("delete", "--all", *team, "--yes", "--internal").err
+    assert "Deleted 1 secret of" in command("delete", "--all", *team, "--yes", "--internal").err
 
 
 @pytest.mark.parametrize(("answer", "left"), [("y\n", 2), ("n\n", 4)])

@@ -86,7 +86,7 @@ def test_a_real_editor_leaves_no_copy(program: str, keys: str, homes: CommandLin
     (folder,) = {path.parent for path in _copies()}
     assert folder.name.startswith("fw-run-")
     terminal.type(keys.format(NEW))
-    terminal.expect("stored com.factorywager.cli/token")
+    terminal.expect("Stored com.factorywager.cli/token")
     assert terminal.end() == 0
     assert homes("get", "token").out == f"{NEW}\n".encode()
     eventually(lambda: not _copies(), "the folder is gone")
@@ -151,7 +151,7 @@ def test_an_emptied_text(token: CommandLine) -> None:
 def test_a_new_entry_and_its_dry_run(token: CommandLine) -> None:
     _editor(token, NEW)
     done = token("edit", "new", "--dry-run")
-    assert (done.status, "would store" in done.err) == (0, True)
+    assert (done.status, "Would store" in done.err) == (0, True)
     assert token("get", "new").status == 3
     assert token("edit", "new").status == 0
     assert token("get", "new").out == f"{NEW}\n".encode()

@@ -29,7 +29,7 @@ def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine)
     done = blog("get", name)
     assert (done.out, done.status) == (b"postgres://blog\n", 0)
     assert "to use the shared secret com.factorywager.cli/database-url instead" in done.err
-    assert "stored DATABASE_URL in" in blog("set", name, stdin=b"postgres://new").err
+    assert "Stored DATABASE_URL in" in blog("set", name, stdin=b"postgres://new").err
     assert len(blog("history", name).out.splitlines()) == 3
     assert b"changed" in blog("diff", name).out
     assert blog("restore", name).status == 0
@@ -37,7 +37,7 @@ def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine)
     assert blog("scan", ".", "--only", name).status == 0
     assert blog("rotate", name, "--driver", "by-hand", stdin=b"postgres://newer").status == 0
     assert "restored the old value" in blog("rotate", name, "--undo").err
-    assert "deleted DATABASE_URL from" in blog("delete", name).err
+    assert "Deleted DATABASE_URL from" in blog("delete", name).err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop\n"
 
 
@@ -50,7 +50,7 @@ def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: Co
     assert "did you mean --service com.factorywager.cli database-url?" in done.err
     assert blog("delete", "database-url", "--missing-ok").status == 0
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
-    assert "stored DATABASE_URL in" in blog("set", "database-url", stdin=b"postgres://mine").err
+    assert "Stored DATABASE_URL in" in blog("set", "database-url", stdin=b"postgres://mine").err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop2\n"
 
 
@@ -113,7 +113,7 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert "declared DATABASE_URL in factorywager.toml" in done.err
     assert command("run", "--", "printenv", "DATABASE_URL").out == b"postgres://made-up\n"
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
-    assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err
+    assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err.lower()
     done = command("set", "stripe-key", stdin=b"made-up")
     assert "run `fw project add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
     assert command("add", "STRIPE_KEY").status == 0
@@ -139,14 +139,14 @@ def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int
 def test_an_entry_s_other_name_leads_to_it_for_writing_too(command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_PASSWORD=made-up\n")
     assert command("import").status == 0
-    assert "stored DATABASE_PASSWORD" in command("set", "db-password", stdin=b"new").err
+    assert "Stored DATABASE_PASSWORD" in command("set", "db-password", stdin=b"new").err
     assert command("run", "--", "printenv", "DATABASE_PASSWORD").out == command("get", "db-password").out == b"new\n"
 
 
 def test_an_empty_list_names_the_way_to_the_others(command: CommandLine) -> None:
     assert "--all" not in command("list").err
     command("set", "--service", "com.example.other", "token", stdin=b"made-up")
-    assert "run `fw list --all`" in command("list").err
+    assert "Run `fw list --all`" in command("list").err
 
 
 def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: CommandLine) -> None:
@@ -160,7 +160,7 @@ def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: Co
 def test_a_value_is_stored_even_if_the_project_s_file_takes_no_declaration(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
-    assert (done.status, "stored NEW_KEY" in done.err) == (0, True)
+    assert (done.status, "Stored NEW_KEY" in done.err) == (0, True)
     assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 

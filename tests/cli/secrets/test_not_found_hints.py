@@ -73,14 +73,14 @@ def test_get_prints_what_the_project_declares(project: CommandLine) -> None:
 
 @pytest.mark.long
 def test_a_project_s_variable_is_its_entry_for_what_can_be_undone(project: CommandLine) -> None:
-    assert "stored API_TOKEN" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
+    assert "Stored API_TOKEN" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
     shown = project("run", "--only", "API_TOKEN", "--", "printenv", "API_TOKEN", env={"ABSENT": "x"})
     assert shown.out == b"made-up-token-2\n"
     assert len(project("history", "API_TOKEN").out.splitlines()) == 3
     assert b"changed" in project("diff", "api-token").out
     assert project("restore", "API_TOKEN", "1").status == 0
     assert project("rotate", "API_TOKEN", "--driver", "generated").status == 0
-    assert "deleted API_TOKEN" in project("delete", "API_TOKEN").err
+    assert "Deleted API_TOKEN" in project("delete", "API_TOKEN").err
 
 
 @pytest.mark.long
@@ -92,9 +92,9 @@ def test_a_reference_and_a_whole_name_lead_to_their_entry(migrated: CommandLine)
     migrated("set", "fw://com.example.y/api-token", stdin=b"made-up")
     assert "did you mean" not in migrated("get", "api-token", "--service", "com.example.x").err  # there are two
     reference = "fw://local.shop/api-token"
-    assert "stored local.shop/api-token" in migrated("set", reference, stdin=b"made-up-token-2").err
+    assert "Stored local.shop/api-token" in migrated("set", reference, stdin=b"made-up-token-2").err
     assert len(migrated("history", reference).out.splitlines()) == 3
     for other in (f"{reference}?version=1", reference.replace("//", "//memory@")):
         assert "a plain reference to a secret in this store" in migrated("delete", other).err
-    assert "deleted local.shop/api-token" in migrated("delete", reference.replace("//", "//vault@")).err
+    assert "Deleted local.shop/api-token" in migrated("delete", reference.replace("//", "//vault@")).err
     assert migrated("delete", "fw://com.factorywager.vault/key").status == 2

@@ -52,7 +52,7 @@ def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
     before = _info(filled)["old"]
     done = filled("rename", "old", "new")
     assert done.status == 0, done.err
-    assert "renamed com.factorywager.cli/old to com.factorywager.cli/new" in done.err
+    assert "Renamed com.factorywager.cli/old to com.factorywager.cli/new" in done.err
     after = _info(filled)
     assert set(after) == {"new"}
     assert (after["new"]["expires"], after["new"]["modified"]) == (before["expires"], before["modified"])
@@ -175,7 +175,7 @@ def test_what_refers_to_the_old_name_is_named(command: CommandLine) -> None:
     assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
     assert "still reads API_TOKEN from the old location; rename the variable to OTHER there" in done.err
     assert 'or keep API_TOKEN and add name = "other" to its declaration' in done.err
-    assert "undoing earlier imports or migrations will not affect " in done.err
+    assert "Undoing earlier imports or migrations will not affect " in done.err
     file = command.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
     assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"

@@ -95,7 +95,7 @@ def test_a_backup_from_before_protect_exposes_nothing(any_shop: Shop) -> None:
     assert shop.find_exposed() == []
     assert shop.find_exposed(backups=("old",))
 
-    assert "skipped the undo data of 1 earlier run" in shop("vault", "restore", "old", "--key", "key").err
+    assert "Skipped the undo data of 1 earlier run" in shop("vault", "restore", "old", "--key", "key").err
     assert (shop.reveal(), shop.find_exposed()) == (SECOND, [])
     restored = set()
     for each in json.loads(shop("history", "STRIPE_KEY", "--json").out):

@@ -295,7 +295,7 @@ def test_deleting_an_entry_warns_of_the_reference_to_it(monorepo: Path) -> None:
 def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
     said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
-    assert "undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
+    assert "Undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
     said = _fw(folder, "import", "--undo")
     assert ".env refers to secrets that are not in the store: API_TOKEN." in said
     assert "Still only in the store: DB_PASSWORD." in said

@@ -20,7 +20,7 @@ def test_set_get_list_delete(wine: Wine) -> None:
     env = {**STORE, "FACTORYWAGER_SERVICE": service}
     done = wine.factorywager("set", "token", stdin=b"made up\r\n", env=env)
     assert (done.status, done.out) == (0, b"")
-    assert f"stored {service}/token in the keyring" in done.err
+    assert f"Stored {service}/token in the keyring" in done.err
     done = wine.factorywager("get", "token", env=env)
     assert (done.status, done.out, done.err) == (0, b"made up\n", "")
     done = wine.factorywager("list", "--json", env=env)

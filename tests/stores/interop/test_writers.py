@@ -77,9 +77,9 @@ def test_an_entry_that_only_another_program_has_is_named(daemon: GnomeKeyring, c
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
     said = f"go-keyring has an entry with this name; run `fw secret adopt --service {SERVICE} token` to copy it"
     assert said in command("get", "token").err
-    assert "other applications have entries" in command("list").err
+    assert "Other applications have entries" in command("list").err
     assert "go-keyring" not in command("get", "another").err
-    assert "other applications" not in command("list", "--service", "com.example.none").err
+    assert "Other applications" not in command("list", "--service", "com.example.none").err
 
 
 @pytest.mark.long

@@ -58,7 +58,7 @@ def test_what_openbao_does_not_say_is_reported(
     assert main(["audit", "checkpoint", "--openbao", PATH]) == 0
     server.api("DELETE", f"secret/metadata/{PATH}")
     main(["audit", "verify"])
-    assert "not verified against OpenBao: the checkpoints have been deleted" in capfd.readouterr().out
+    assert "Not verified against OpenBao: the checkpoints have been deleted" in capfd.readouterr().out
     monkeypatch.delenv("BAO_ADDR")
     main(["audit", "verify"])
-    assert "not verified against OpenBao: no OpenBao server is configured" in capfd.readouterr().out
+    assert "Not verified against OpenBao: no OpenBao server is configured" in capfd.readouterr().out

@@ -70,5 +70,5 @@ def restore_version(session: Session, options: DryRunOptions, name: str, version
             "restored": None if options.dry_run else number,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('restored', 'restore')} version {number} of {label_secret(session, ref)}",
+        note=f"{options.tense('restored', 'restore').capitalize()} version {number} of {label_secret(session, ref)}.",
     )

@@ -122,13 +122,13 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
             )
     entries = format_count(collector.entries, "secret")
     notes = [
-        f"{options.tense('backed', 'back')} up {entries} from the {session.store} store to {path}",
-        *collector.lost,
+        f"{options.tense('backed', 'back').capitalize()} up {entries} from the {session.store} store to {path}.",
+        *(f"Not backed up: {each}." for each in collector.lost),
     ]
     if removed:
-        notes.append(f"removed {format_count(len(removed), 'older backup')}")
+        notes.append(f"Removed {format_count(len(removed), 'older backup')}.")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
-        notes.append("you also have a vault; run `fw store backup FILE --store vault` to back it up")
+        notes.append("You also have a vault; run `fw vault backup FILE --store vault` to back it up.")
     failure = None
     if collector.lost:
         more = f", and {len(collector.lost) - 1} more" if collector.lost[1:] else ""
@@ -191,7 +191,7 @@ def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipie
         key, sheets = new_sheets(*(options.split or (1, 1)))
         session.output.stream(adapt_program_name(format_sheets(key, sheets)))
         session.output.note(
-            f"print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
+            f"Print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
         )
         return [key.public], sheets
     return [read_new_passphrase(session)], []

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ....cli.history.versions import restore_version
 from ....cli.options import DryRunOptions, argument, option, optional, parse_version_number
 from ....cli.results import Result, Table
+from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument
 from ....cli.session import Session
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
@@ -101,15 +102,15 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     }
     rows = _build_rows(session, restorer)
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
-    notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup"] if counts[RestoreOutcome.SAME] else []
+    notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
     if runs := sum(restorer.runs.values()):
-        notes.append(f"also restored the records of {format_count(runs, 'earlier run')} (for resume and undo)")
+        notes.append(f"Also restored the records of {format_count(runs, 'earlier run')} (for resume and undo).")
     notes += _describe_protection(session, restorer)
     total = format_count(len(entries), "secret")
     return Result(
         lambda: document,
-        answer=f"{options.tense('restored', 'restore')} {changed} of {total} to the {session.store} store (backup from "
-        f"{format_local(created_at)})",
+        answer=f"{options.tense('restored', 'restore').capitalize()} {changed} of {total} to the {session.store} "
+        f"store (backup from {format_local(created_at)}).",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,
         status=EXIT_NEEDS_ATTENTION if counts[RestoreOutcome.CONFLICT] else 0,
@@ -119,17 +120,17 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
 
 def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str]:
     notes = [
-        f"{ref} is protected in the backup; run `fw protect {format_command_argument(session, ref)}` to delete its "
-        "readable copies here"
+        f"{label_secret(session, ref)} is protected in the backup; run "
+        f"`fw protect {format_command_argument(session, ref)}` to delete its readable copies here."
         for ref in restorer.newly_protected
     ]
     if restorer.skipped_runs:
         runs = format_count(len(restorer.skipped_runs), "earlier run")
-        notes.append(f"skipped the undo data of {runs}, which contains secrets that are protected now")
+        notes.append(f"Skipped the undo data of {runs}, which contains secrets that are protected now.")
     if restorer.has_other_key:
         notes.append(
-            "the backup's protected secrets still need their own passphrase or recovery sheet; run "
-            "`fw protect --rekey` to use one key for all"
+            "The backup's protected secrets still need their own passphrase or recovery sheet; run "
+            "`fw protect --rekey` to use one key for all."
         )
     return notes
 
@@ -144,7 +145,8 @@ def _build_rows(session: Session, restorer: BackupRestorer) -> list[tuple[str, s
         refs = sorted(ref for ref, each in restorer.outcomes.items() if each is outcome)
         detail = _DETAILS[outcome][not restorer.keeps_history]
         rows += [
-            (outcome.value, str(ref), detail.format(format_command_argument(session, ref))) for ref in refs[:_MAX_ROWS]
+            (outcome.value, label_secret(session, ref), detail.format(format_command_argument(session, ref)))
+            for ref in refs[:_MAX_ROWS]
         ]
         if len(refs) > _MAX_ROWS:
             rows.append((outcome.value, f"and {len(refs) - _MAX_ROWS} more", "use --json to see all"))

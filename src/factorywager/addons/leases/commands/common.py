@@ -33,9 +33,9 @@ def report_revocations(
     done = [journal for journal, failure in found if failure is None]
     failures = {get_lease_id(journal): failure for journal, failure in found if failure is not None}
     names = ", ".join(f"{each.items[0].source} ({get_lease_id(each)})" for each in done)
-    what = "would revoke" if dry_run else "revoked"
+    what = "Would revoke" if dry_run else "Revoked"
     return Result(
         lambda: {"revoked": list(map(get_lease_id, done)), "failed": list(failures), "dry_run": dry_run},
-        note=f"{what} {names}" if done else () if failures else "no leases to revoke",
+        note=f"{what} {names}." if done else () if failures else "No leases to revoke.",
         failure=next(iter(failures.values()), None),
     )

@@ -48,6 +48,8 @@ def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
     ]
     return Result(
         lambda: found,
-        table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "STARTED", "COMMAND"), rows) if rows else None,
-        note=() if rows else "no active leases",
+        table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "STARTED", "COMMAND"), rows, ("FROM", "PROJECT"))
+        if rows
+        else None,
+        note=() if rows else "No active leases.",
     )

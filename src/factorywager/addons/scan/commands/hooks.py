@@ -48,11 +48,13 @@ def install(session: Session, options: Options) -> Result[Any]:
     """Write the hooks, with the options of `FORWARDED_OPTIONS` that were chosen beside ``--install-hook``."""
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
-    verb = options.tense("installed", "install")
-    notes = [f"{verb} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}"]
+    verb = options.tense("installed", "install").capitalize()
+    notes = [f"{verb} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}."]
     notes += [f"{path}: another hook exists and was not changed; {hint}" for path, hint in done.left]
     if done.shared is not None:
-        notes.append(f"core.hooksPath is set to {done.shared}, so these hooks run in every repository that uses it")
+        notes.append(
+            f"These hooks run in every repository that uses {done.shared}, because core.hooksPath is set to it."
+        )
     return Result(lambda: {"hook": done.paths[0], "hooks": done.paths}, note=notes)
 
 
@@ -110,6 +112,21 @@ def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedOb
     if not raw.strip():  # nothing new is pushed, or another command of the hook has read the list
         return git_changes.PushedObjects(paths[0] if paths else "", ["HEAD"])
     return git_changes.parse_pre_push(paths[0] if paths else "", raw.decode("utf-8", "surrogateescape"))
+
+
+def advise_next_step(stage: str) -> str:
+    """What to do after a hook has found something."""
+    if stage == "commit-msg":
+        return "The commit was rejected. Commit again with a message that does not contain the value."
+    if stage == "pre-push":
+        return (
+            "The push was rejected. Remove the values from the commits that have them, with `git commit --amend` or "
+            "`git rebase -i`, and push again."
+        )
+    return (
+        "The commit was rejected. Remove the values from these files and `git add` them again, or unstage them with "
+        "`git reset -- FILE`. For a .env file, run `fw import`."
+    )
 
 
 def summarize(session: Session, report: ScanReport) -> str | None:

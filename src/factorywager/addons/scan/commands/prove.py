@@ -94,10 +94,10 @@ def run(session: Session, options: Options) -> Result[Proof]:
 def _dry_run_notes(session: Session, options: Options) -> list[str]:
     """The notes of a dry run, which prints text in place of a page, and no seal."""
     if not (options.html or options.json):
-        return ["--dry-run has no effect: a text report changes nothing"]
+        return ["--dry-run has no effect: a text report changes nothing."]
     has_key = session.run(proof.check_sealing(session.get_cached(open_main_store)))
     keys = "the store's keys" if has_key else "new keys that would be saved in the store"
-    return [f"dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}"]
+    return [f"Dry run: this would print {'an HTML' if options.html else 'a JSON'} report, sealed with {keys}."]
 
 
 def _exit_status(report_data: dict[str, Any]) -> int:
@@ -114,7 +114,7 @@ def _public_key(session: Session, options: Options) -> Result[Proof]:
     finally:
         signer.wipe()
     return Result(
-        text=key.pem.rstrip(), note=f"this is public key {key.id}; others can use it to verify this store's reports"
+        text=key.pem.rstrip(), note=f"This is public key {key.id}; others can use it to verify this store's reports."
     )
 
 
@@ -123,11 +123,11 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     sealed = session.run(sealing.read(path))
     if options.key is None:
         session.run(sealing.verify(session.get_cached(open_main_store), sealed))
-        matches = "valid signature" if sealed.report is None else "valid seal"
+        matches = "Valid signature" if sealed.report is None else "Valid seal"
     else:
         key = session.run(signing.read_public_key(options.key))
         sealing.verify_with(key, sealed)
-        matches = f"valid signature from key {key.id}"
+        matches = f"Valid signature from key {key.id}"
     note = f"{matches}: {sealed.title[:1].lower()}{sealed.title[1:]}"
     report = sealed.report
     if sealed.is_page_unsealed:

@@ -130,7 +130,7 @@ def list_notes(
     """What to do about the findings, unless they go into a baseline, and what was not searched."""
     advice = list(_advise(session, report))
     if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
-        advice = ["remove the values from these files; for a .env file, run `fw import`"]
+        advice = ["Remove the values from these files. For a .env file, run `fw import`."]
     yield from advice
     _warn_of_secrets(session, report)
     warn_of_unsearched(session, report)
@@ -142,7 +142,7 @@ def list_notes(
     gaps = [each for each in skipped if each.is_gap and each.why != BLOCKED_BY_MACOS]
     yield from map(_describe_skipped, gaps[:_MAX_GAPS])
     if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
-        yield f"not searched: {join_first(blocked, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
+        yield f"Not searched: {join_first(blocked, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
 
 
 def warn_of_unsearched(session: Session, report: ScanReport) -> None:
@@ -166,13 +166,13 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
     for ref, source in sorted(seen)[:_MAX_NAMED]:
         step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
         step = step or f"run `fw rotate {_format_entry(session, ref, source)} --leaked` to replace it"
-        yield f"{_label_entry(session, report, ref)} may have leaked; {step}"
+        yield f"{_label_entry(session, report, ref)} may have leaked; {step}."
     for subject, sentence in sorted(ends):
-        yield f"to revoke {subject}: {sentence}"
+        yield f"To revoke {subject}: {sentence}"
     for ref, source in sorted(replaced)[:_MAX_NAMED]:
         step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `fw secret revoke {_format_entry(session, ref, source)}`"
-        yield f"a previous version of {_label_entry(session, report, ref)} may still be valid; {step}"
+        step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
+        yield f"A previous version of {_label_entry(session, report, ref)} may still be valid; {step}."
 
 
 def _format_entry(session: Session, ref: Ref, source: str) -> str:
@@ -185,7 +185,7 @@ def _format_entry(session: Session, ref: Ref, source: str) -> str:
 
 
 def _describe_skipped(skipped: SkippedPath) -> str:
-    return f"skipped {skipped.path}: {describe_reason(skipped.why)}"
+    return f"Skipped {skipped.path}: {describe_reason(skipped.why)}"
 
 
 def _list_details(session: Session, report: ScanReport, skipped: Sequence[SkippedPath]) -> Iterator[str]:
@@ -193,17 +193,17 @@ def _list_details(session: Session, report: ScanReport, skipped: Sequence[Skippe
     yield from map(_describe_skipped, skipped)
     for excluder, files, directories in report.excluded:
         ending = "y" if directories == 1 else "ies"
-        yield f"excluded by {excluder}: {format_count(files, 'file')}, {directories:,} director{ending}"
+        yield f"Excluded by {excluder}: {format_count(files, 'file')}, {directories:,} director{ending}"
     for left in report.left_out:
         what = "a previous version of " * left.is_replaced + _label_entry(session, report, left.ref, left.member)
         advice = f"; use --only {left.ref.name} to include it" * (left.why == CONFIGURATION_ONLY)
-        yield f"did not search for {what}: {describe_reason(left.why)}{advice}"
+        yield f"Did not search for {what}: {describe_reason(left.why)}{advice}"
     if report.earlier:
         secrets = format_count(report.earlier, "secret")
-        yield f"did not search for previous versions of {secrets}; use --earlier to include them"
+        yield f"Did not search for previous versions of {secrets}; use --earlier to include them."
     if report.findings and report.key_id is None:
-        yield "fingerprints are valid for this run only, because the store has no fingerprint key yet"
-    yield f"searched {report.bytes / 1e6:,.1f} MB for {format_count(report.values, 'value')} in {report.seconds:.1f} s"
+        yield "Fingerprints are valid for this run only, because the store has no fingerprint key yet."
+    yield f"Searched {report.bytes / 1e6:,.1f} MB for {format_count(report.values, 'value')} in {report.seconds:.1f} s."
 
 
 def describe_result(report: ScanReport) -> str:

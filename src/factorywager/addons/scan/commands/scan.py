@@ -165,6 +165,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             notes += _advise_mcp_import(wanted.paths, report)
         else:
             answer = scan_hooks.summarize(session, report)
+            notes += [scan_hooks.advise_next_step(options.hook)] if report.findings else []
     if options.write_baseline is not None:
         if report.unsearched:
             first = report.unsearched[0]
@@ -174,13 +175,13 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             )
         if not options.dry_run:
             session.run(baseline.write(options.write_baseline, report))
-        wrote = options.tense("wrote", "write")
+        wrote = options.tense("wrote", "write").capitalize()
         notes.append(
-            f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}"
+            f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}."
         )
         status = 0
     elif options.dry_run:
-        notes.append("--dry-run has no effect: a scan changes nothing")
+        notes.append("--dry-run has no effect: a scan changes nothing.")
     else:
         notes += _mark_leaks_due(session, report)
     if options.sarif:
@@ -200,7 +201,7 @@ def _advise_mcp_import(paths: Sequence[str], report: ScanReport) -> list[str]:
     from ....model.shell import join_arguments
 
     files = list_files_with_tokens([*paths, *(each.target.path for each in report.findings if not each.target.blob)])
-    return [f"found tokens for MCP servers; to move them, run `fw import {join_arguments(files)}`"] if files else []
+    return [f"Found tokens for MCP servers. To move them, run `fw import {join_arguments(files)}`."] if files else []
 
 
 def _is_partial(report: ScanReport, options: Options) -> bool:
@@ -227,7 +228,7 @@ def _mark_leaks_due(session: Session, report: ScanReport) -> list[str]:
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
         session.run(leaks.record_leaks(session.operations, noted, int(time.time())))
-        return [f"{ref} is now due for rotation (on_leak); run `fw rotate --due`" for ref in sorted(noted)]
+        return [f"{ref} is now due for rotation (on_leak); run `fw rotate --due`." for ref in sorted(noted)]
     return []
 
 

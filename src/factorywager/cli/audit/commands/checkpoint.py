@@ -52,28 +52,28 @@ def run(session: Session, options: Options) -> Result[None]:
         seed = session.run(read_seed(log.keeper, log.state))
         tree = pruning.build_tree(log.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
-            return Result(note=f"would create a checkpoint of {tree.size:,} records")
+            return Result(note=f"Would create a checkpoint of {tree.size:,} records.")
         note = session.run(checkpoints.make(log.keeper, log.state.log, tree))
         notes = []
         if options.openbao is not None:
             _keep_in_openbao(session, log.keeper, options.openbao, note)
             notes.append(
-                f"saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on"
+                f"Saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on."
             )
     finally:
         log.keeper.close()
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
-            f"committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it"
+            f"Committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it."
         )
     if options.output is not None:
         write_atomically(options.output, note.encode(), 0o644)
-        notes.append(f"wrote {options.output}")
+        notes.append(f"Wrote {options.output}.")
     if options.stamp is not None:
         answer = session.run(checkpoint_storage.request_timestamp(options.stamp, note.encode()))
         write_atomically(f"{options.output}.tsr", answer, 0o644)
-        notes.append(f"wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`")
+        notes.append(f"Wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`.")
     return Result(text=None if notes else note.rstrip("\n"), note=notes)
 
 

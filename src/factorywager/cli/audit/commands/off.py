@@ -27,8 +27,8 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     state = session.run(turn_off(dry_run=options.dry_run))
     if state is None:
         before = read_log_state(get_log_directory())
-        return Result(before and (lambda: document(before, get_log_directory())), note="audit logging is already off")
+        return Result(before and (lambda: document(before, get_log_directory())), note="Audit logging is already off.")
     return Result(
         lambda: document(state, get_log_directory()),
-        note=f"{options.tense('turned', 'turn')} off audit logging after {state.step.number:,} records",
+        note=f"{options.tense('turned', 'turn').capitalize()} off audit logging after {state.step.number:,} records.",
     )

@@ -35,10 +35,10 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     switches = sum((switch for switch, is_set in chosen.items() if is_set), 0)
     state = session.run(turn_on(session.operations, switches))
     path = get_log_directory()
-    verb = options.tense("turned on", "turn on")
+    verb = options.tense("turned on", "turn on").capitalize()
     note = (
-        f"{verb} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}); view it with "
-        "`fw audit show`"
+        f"{verb} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}). View it with "
+        "`fw audit show`."
     )
     return Result(lambda: document(state, path), note=note)
 

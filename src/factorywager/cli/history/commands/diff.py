@@ -64,7 +64,7 @@ def run(session: Session, options: Options) -> Result[Compared]:
             ],
         },
         table=Table(("PART", "OUTCOME", f"VERSION {one}", f"VERSION {other}"), rows),
-        note=() if key else "these fingerprints will differ next time, because the store has no fingerprint key yet",
+        note=() if key else "These fingerprints will differ next time, because the store has no fingerprint key yet.",
     )
 
 

@@ -34,7 +34,7 @@ def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOpt
     """Copy an entry's value, or what was made of it, and wipe it.
 
     Args:
-        what: its description, before the entry's name: ``"the code of "``.
+        what: its description, before the entry's name: ``"The code of "``.
     """
     seconds = _DEFAULT_CLEAR_DELAY if options.clear is None else options.clear
     try:
@@ -45,7 +45,7 @@ def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOpt
     def document() -> Copied:
         return {"service": ref.service, "name": ref.name, "store": session.store, "cleared": seconds or None}
 
-    return Result(document, note=f"{what}{label_secret(session, ref)} was {outcome}")
+    return Result(document, note=f"{what}{label_secret(session, ref)} was {outcome}.")
 
 
 def copy_to_clipboard(value: Secret, seconds: int) -> str:

@@ -80,9 +80,9 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('deleted', 'delete')} {label} from {describe_store(session.store)}"
+        note=f"{options.tense('deleted', 'delete').capitalize()} {label} from {describe_store(session.store)}."
         if deleted
-        else f"{label} is not in {describe_store(session.store)}; nothing to delete",
+        else f"{label} is not in {describe_store(session.store)}; nothing to delete.",
     )
     if removal is not None:
         try:
@@ -121,6 +121,6 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
     count = format_count(len(deleted), "secret")
     return Result(
         lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
-        note=f"{options.tense('deleted', 'delete')} {count} of {place}: {', '.join(deleted) or 'none'}",
+        note=f"{options.tense('deleted', 'delete').capitalize()} {count} of {place}: {', '.join(deleted) or 'none'}.",
         failure=failure,
     )

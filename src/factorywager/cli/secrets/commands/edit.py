@@ -97,9 +97,9 @@ def run(session: Session, options: Options) -> Result[Edited]:
             "outcome": "unchanged" if options.dry_run else outcome,
             "dry_run": options.dry_run,
         },
-        note=f"{past[outcome]} {label_secret(session, ref)} in {describe_store(session.store)}"
+        note=f"{past[outcome].capitalize()} {label_secret(session, ref)} in {describe_store(session.store)}."
         if outcome in past
-        else f"{label_secret(session, ref)} is unchanged",
+        else f"{label_secret(session, ref)} is unchanged.",
     )
 
 

@@ -54,8 +54,8 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     return Result(
         document,
         value=key,
-        note=f"{options.tense('stored', 'store')} a new {8 * _KEY_BYTES}-bit key as {ref} in "
-        f"{describe_store(session.store)}{', replacing the existing key' if replaced else ''}",
+        note=f"{options.tense('stored', 'store').capitalize()} a new {8 * _KEY_BYTES}-bit key as {ref} in "
+        f"{describe_store(session.store)}{', replacing the existing key' if replaced else ''}.",
     )
 
 

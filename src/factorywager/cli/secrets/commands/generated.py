@@ -68,7 +68,7 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
             from .copying import copy_secret
 
             try:
-                copied = copy_secret(session, ref, Secret(copy.bytes), options, "the value of ")
+                copied = copy_secret(session, ref, Secret(copy.bytes), options, "The value of ")
                 result.notes = (*result.notes, *copied.notes)
             except FactoryWagerError as error:  # it is stored all the same
                 result.failure = error
@@ -86,16 +86,19 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
         return new, None
     try:
         if is_protected(old):
-            return new, "the secret is protected, so all of it is replaced; `--lines first` keeps its other lines"
+            return new, "The secret is protected, so all of it is replaced; `--lines first` keeps its other lines."
         if not has_several_lines(old):
             return new, None
         if not options.lines and not is_pass_entry(old):
-            verb = options.tense("replaced", "replace")
-            return new, f"{verb} a value of several lines; `--lines first` replaces only the first"
+            verb = options.tense("replaced", "replace").capitalize()
+            return new, f"{verb} a value of several lines; `--lines first` replaces only the first."
         joined = replace_first_line(old, new)
         new.wipe()
-        verb = options.tense("replaced", "replace")
-        return joined, None if options.lines else f"{verb} only the first line; use `--lines all` to replace everything"
+        verb = options.tense("replaced", "replace").capitalize()
+        return (
+            joined,
+            None if options.lines else f"{verb} only the first line; use `--lines all` to replace everything.",
+        )
     finally:
         old.wipe()
 

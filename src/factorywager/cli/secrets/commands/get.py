@@ -79,9 +79,9 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
     if options.lines or is_pass_entry(found.secret):
         whole, found = found.secret, found._replace(secret=take_first_line(found.secret))
         whole.wipe()
-        note = None if options.lines else "copied only the first line; use `--lines all` to copy everything"
+        note = None if options.lines else "Copied only the first line; use `--lines all` to copy everything."
     elif has_several_lines(found.secret):
-        note = "copied several lines; use `--lines first` to copy only the first"
+        note = "Copied several lines; use `--lines first` to copy only the first."
     result = output_value(session, found, options)
     if note is not None:
         result.notes = (*result.notes, note)

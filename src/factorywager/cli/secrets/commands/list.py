@@ -7,7 +7,8 @@ profiles and apps that have values, and the command fails if it cannot read a so
 At a terminal, a project's secrets appear under their variable names; piped output, `--names` and `--json` use the
 stored names. PATTERN matches either.
 
-The table also shows rotations in progress and the date when each secret is due for rotation.
+The table also marks protected secrets, and shows rotations in progress and the date when each secret is due for
+rotation.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from ....model.named_tuple import NamedTuple
 from ....model.ref import escape_text
 from ....project.location import get_current_directory, may_have_project
 from ...options import InternalOptions, flag, optional
-from ...output import STDOUT
+from ...output import STDOUT, format_sentence
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_age, format_iso, format_local
@@ -103,27 +104,29 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         return Result(text=str(len(rows)), failure=failure)
     if options.names:
         return Result(text="\n".join(_name(row, options) for row in rows) if rows else None, failure=failure)
+    if inventory is None and rows and os.isatty(STDOUT) and _has_protection_key(session):
+        rows = _mark_protected(session, rows)
     statuses = _read_rotation_statuses(
         session, [row.entry for row in rows if isinstance(row.entry, Info) and row.place is None]
     )
     rows = [row._replace(status=statuses.get(Ref(row.entry.service, row.entry.name))) for row in rows]
     matching = f" matching {options.pattern}" if options.pattern else ""
     scope = "any service" if options.all else f"service {' or '.join(filter(None, services))}"
-    notes = [] if rows else [f"no secrets{matching} in {scope} (store: {session.store})"]
+    notes = [] if rows else [f"No secrets{matching} in {scope} (store: {session.store})."]
     if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
         from ..not_found_hints import find_legacy_service, format_service_hint, list_foreign_entries, list_quietly
 
         if (legacy_service := find_legacy_service(session)) is not None:
-            notes.append(format_service_hint(legacy_service))
+            notes.append(format_sentence(format_service_hint(legacy_service)))
         elif not options.all_writers and list_foreign_entries(session):
             notes.append(
-                "other applications have entries in this service; list them with --all-writers, or copy them with `fw "
-                "adopt`"
+                "Other applications have entries in this service; list them with --all-writers, or copy them with `fw "
+                "adopt`."
             )
         elif list_quietly(session):
-            notes.append("run `fw list --all` to see the secrets in other services")
+            notes.append("Run `fw list --all` to see the secrets in other services.")
     return Result(
         lambda: [_document(options, row) for row in rows],
         table=_table(session, options, rows) if rows else None,
@@ -165,18 +168,27 @@ def _add_places(session: Session, options: Options, rows: list[_Row], inventory:
         if not (is_listed and info.service in session.services) and _matches_pattern(session, info, options):
             value = _read_place(session, inventory, place) if options.show and not place.is_protected else None
             added.setdefault(info.name, _Row(info, value, place.is_protected, place=place))
-    protected: set[Ref] = set()
-    for service in {row.entry.service for row in rows}:
-        with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
-            protected.update(
-                Ref(service, name) for name in session.run(open_for_hints(session).find_protected(service))
-            )
     kept = [
-        row._replace(is_protected=row.is_protected or (row.entry.service, row.entry.name) in protected)
-        for row in rows
-        if row.entry.name not in added or isinstance(row.entry, Foreign)
+        row for row in _mark_protected(session, rows) if row.entry.name not in added or isinstance(row.entry, Foreign)
     ]
     return sorted([*kept, *added.values()], key=lambda row: row.entry.service == session.shared_service)
+
+
+def _mark_protected(session: Session, rows: list[_Row]) -> list[_Row]:
+    from ..protected_entries import find_protected_refs
+
+    protected = session.run(find_protected_refs(open_for_hints(session), (row.entry.service for row in rows)))
+    return [
+        row._replace(is_protected=row.is_protected or (row.entry.service, row.entry.name) in protected) for row in rows
+    ]
+
+
+def _has_protection_key(session: Session) -> bool:
+    from ..protected_entries import has_protection_key
+
+    with suppress(FactoryWagerError):
+        return session.run(has_protection_key(open_for_hints(session)))
+    return False
 
 
 def _read_place(session: Session, inventory: Inventory, place: ValueLocation) -> str | None:

@@ -45,9 +45,9 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
     if options.copies:
         from .copying import copy_secret
 
-        return copy_secret(session, ref, Secret(code), options, "the one-time code for ")
+        return copy_secret(session, ref, Secret(code), options, "The one-time code for ")
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": seconds_left},
         text=code,
-        note=f"valid for {seconds_left} seconds" if os.isatty(2) else (),
+        note=f"Valid for {seconds_left} seconds." if os.isatty(2) else (),
     )

@@ -54,6 +54,7 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "unreached": list(PURGE_LIMITATIONS),
             "dry_run": options.dry_run,
         },
-        text="\n".join(["Not removed:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
-        answer=f"{options.tense('removed', 'remove')} {label} from {describe_store(session.store)}: {versions}{runs}",
+        text="\n".join(["Purging does not reach everything:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
+        answer=f"{options.tense('removed', 'remove').capitalize()} {label} from {describe_store(session.store)}: "
+        f"{versions}{runs}.",
     )

@@ -116,7 +116,7 @@ def relocate_secret(
             "lost": lost,
             "dry_run": options.dry_run,
         },
-        note=[f"{options.tense(*verb)} {_describe_move(session, old, new)}{without}", *runs],
+        note=[f"{options.tense(*verb).capitalize()} {_describe_move(session, old, new)}{without}.", *runs],
     )
 
 
@@ -134,7 +134,12 @@ def _resolve_target(
     """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
     text, provider = options.target, None
     if text is None and options.to_service is None and options.to_store is None:
-        raise ArgumentValueError("missing destination: specify TARGET, --to-service or --to-store")
+        clipboard = (
+            f"to copy the value to the clipboard, run `fw get {format_command_argument(session, old.ref)} --copy`"
+        )
+        raise ArgumentValueError(
+            "missing destination: specify TARGET, --to-service or --to-store", hint=None if removes else clipboard
+        )
     if text is not None and is_reference(text):
         reference = parse(text)
         ref, provider = reference.ref, reference.provider
@@ -219,7 +224,7 @@ def _describe_affected_runs(session: Session, old: EntryLocation, new: EntryLoca
         return []
     kinds = " or ".join("imports or migrations" if name == "migrations" else name for name in found)
     target = label_secret(session, new.ref) if new.operations.name == old.operations.name else str(new)
-    return [f"undoing earlier {kinds} will not affect {target}"]
+    return [f"Undoing earlier {kinds} will not affect {target}."]
 
 
 def _confirm_losses(

@@ -74,6 +74,6 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
             "stored": [] if options.dry_run else names,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('stored', 'store')} {', '.join(names)} for service {service} in "
-        f"{describe_store(session.store)}",
+        note=f"{options.tense('stored', 'store').capitalize()} {', '.join(names)} for service {service} in "
+        f"{describe_store(session.store)}.",
     )

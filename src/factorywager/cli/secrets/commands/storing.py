@@ -50,5 +50,6 @@ def store_value(
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('stored', 'store')} {label_secret(session, ref)} in {describe_store(session.store)}",
+        note=f"{options.tense('stored', 'store').capitalize()} {label_secret(session, ref)} in "
+        f"{describe_store(session.store)}.",
     )

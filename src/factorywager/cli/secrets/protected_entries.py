@@ -1,0 +1,33 @@
+"""Find the protected secrets, to mark them in a listing."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...middleware.verbs.protecting import can_protect
+from ...model import Ref
+from ...model.ref import PROTECTION
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...flow import Flow
+    from ...operations import Operations
+
+
+def has_protection_key(operations: Operations) -> Flow[bool]:
+    """Whether the store can have protected secrets.  Unlike `find_protected_refs`, this loads no values."""
+    store = yield from operations.serving(operations.terms())
+    return can_protect(store.name) and bool((yield from operations.list(PROTECTION)))
+
+
+def find_protected_refs(operations: Operations, services: Iterable[str]) -> Flow[set[Ref]]:
+    """Return the protected secrets of these services, as far as the store tells without a prompt."""
+    found: set[Ref] = set()
+    for service in sorted(set(services)):
+        with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
+            names = yield from operations.find_protected(service)
+            found.update(Ref(service, name) for name in names)
+    return found
