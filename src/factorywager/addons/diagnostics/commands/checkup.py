@@ -15,11 +15,13 @@ secrets in the store do not affect the exit status.
 from __future__ import annotations
 
 import os
+import re
+import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import CommonOptions, remaining
-from ....cli.output import BOLD, adapt_program_name, colorize
+from ....cli.output import BOLD, STDOUT, adapt_program_name, colorize
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
@@ -42,6 +44,7 @@ if TYPE_CHECKING:
     from .documents import Checkup
 
 _MAX_GAPS: Final = 10
+_ARGUMENT: Final = re.compile(r"""(?:'[^']*'|"[^"]*"|\\.|[^ ])+""")  # of a POSIX shell
 
 
 class Options(CommonOptions):
@@ -120,8 +123,23 @@ def _summarize(findings: int, files: int, *, is_complete: bool) -> str:
     return f"Found no plaintext credentials in the {checked} checked{'' if is_complete else '; some could not be'}."
 
 
+def _break_cell(text: str, available: int, *, is_command: bool) -> list[str]:
+    """Break a text at spaces.  A command is broken between arguments, with backslashes, so that it can be pasted."""
+    if not is_command:
+        return wrap_lines(text, available)
+    if display_width(text) <= available or text.startswith("#") or sys.platform == "win32":  # no common continuation
+        return [text]
+    lines: list[str] = []
+    for argument in _ARGUMENT.findall(text):
+        if lines and display_width(f"{lines[-1]} {argument} \\") <= available:
+            lines[-1] += f" {argument}"
+        else:
+            lines.append(f"  {argument}" if lines else argument)
+    return [*(f"{line} \\" for line in lines[:-1]), lines[-1]]
+
+
 def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -> Iterator[str]:
-    """The table, and below it each manual step once.  A cell that does not fit starts a new line, and is not broken."""
+    """The table, and below it each manual step once.  A cell that does not fit starts a new line."""
     width, notes = terminal_width(), dict[str, int]()
     cells = [(["WHERE"], "WHAT", ["FIX"])]
     for where, each, fix in rows:
@@ -139,7 +157,10 @@ def _format_table(rows: Sequence[tuple[Sequence[str], Exposure, ExposureFix]]) -
             start = next((each for each in (column, first) if each + display_width(text) <= width), 4)
             if display_width(lines[-1]) + 2 > start:
                 lines.append("")
-            lines[-1] += " " * (start - display_width(lines[-1])) + text
+            lines[-1] += " " * (start - display_width(lines[-1]))
+            head, *rest = _break_cell(text, width - start, is_command=column == second) if os.isatty(STDOUT) else [text]
+            lines[-1] += head
+            lines += [" " * start + line for line in rest]
         yield from (colorize(line, BOLD) if number == 0 else line for line in lines)
     if notes:
         yield ""

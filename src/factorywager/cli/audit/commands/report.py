@@ -17,6 +17,7 @@ from ...options import CommonOptions, option
 from ...results import Result, Table
 from ...session import Session
 from ...times import parse_past_time
+from ..display import format_verdict_lines
 
 if TYPE_CHECKING:
     from .documents import AuditReport
@@ -80,7 +81,7 @@ def run(session: Session, options: Options) -> Result[AuditReport]:
             "log": lines,
         },
         table=Table(("CLAUSES", "REQUIREMENT", "RECORDS"), rows),
-        text="\n".join(["", *lines]),
+        text="\n".join(["", *format_verdict_lines(lines)]),
     )
 
 

@@ -6,6 +6,7 @@ Lists failures, new programs, a program's first use of a secret, and access at u
 
 from __future__ import annotations
 
+import os
 from datetime import UTC, datetime
 from time import time
 from typing import TYPE_CHECKING, Final
@@ -14,9 +15,11 @@ from ....middleware.audit.reviewing import Novelty, find_unusual_events
 from ....model.ref import escape_text
 from ...audit_log import read_events
 from ...options import CommonOptions, option
+from ...output import STDOUT
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
+from ..display import label_entries
 
 if TYPE_CHECKING:
     from .documents import AuditRemark
@@ -25,7 +28,7 @@ _WEEK: Final = 7 * 86_400
 
 # `why` is a value in JSON, so only the table shows these.
 _LABELS: Final = {
-    Novelty.ENTRY.value: "first use of this secret by this program",
+    Novelty.ENTRY.value: "first use",
     Novelty.HOUR.value: "unusual hour",
     Novelty.DAMAGED.value: "modified record",
 }
@@ -48,12 +51,13 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
             _LABELS.get(reason, reason),
             format_local(timestamp),
             event.record.op,
-            escape_text(event.entries),
+            escape_text(label_entries(session, event) if os.isatty(STDOUT) else event.entries),
             event.outcome,
             escape_text(event.program),
         )
         for reason, timestamp, event in found
     ]
+    spare = ("OPERATION",) if any(event.failed for *_, event in found) else ("RESULT", "OPERATION")
     return Result(
         lambda: [
             {
@@ -68,6 +72,6 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
             }
             for reason, timestamp, event in found
         ],
-        table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows) if rows else None,
-        note=() if rows else "no unusual activity found",
+        table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows, spare) if rows else None,
+        note=() if rows else "No unusual activity found.",
     )

@@ -3,6 +3,10 @@
 The newest record is last. `!` marks a record that was tampered with; run `fw audit verify` for details. With
 `--follow`, new records are printed as they arrive, until you press Ctrl-C.
 
+At a terminal, secrets appear under their variable names, today's records have no date, and routine records are hidden
+unless you pass `--all`: lookups that return no value, and the audit commands' reads of the log's key. Piped output and
+`--json` have every record, with stored names.
+
 Each row is one request to the store, so one command can add several. The operation `exists` checks for a secret without
 reading it, and the result `missing` means that the secret was not found. `(hint)` marks a lookup that `fw` made only to
 suggest a name or give a warning.
@@ -10,21 +14,24 @@ suggest a name or give a warning.
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+import os
+from datetime import UTC, date, datetime
 from functools import partial
-from itertools import islice
 from time import sleep
 from typing import TYPE_CHECKING, Final, NoReturn
 
 from ....errors import ArgumentValueError
 from ....model.operation import Verb
+from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ...audit_log import follow_events, read_latest_events
 from ...options import CommonOptions, flag, option, optional
+from ...output import STDOUT
 from ...results import Result, Table
 from ...secrets.naming import match_name
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
+from ..display import is_routine, label_entries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -57,6 +64,7 @@ class Options(CommonOptions):
         "--until", "WHEN", "show only records older than this date or duration", read=parse_past_time
     )
     program: str | None = option("--program", "NAME", "show only operations by this program and its child processes")
+    all: bool = flag("--all", help="show routine records at a terminal too")
     changes: bool = flag("--changes", help="show only operations that change secrets")
     failed: bool = flag("--failed", help="show only failed operations")
     follow: bool = flag("--follow", "-f", help="print new records until Ctrl-C; with --json, one object per line")
@@ -68,11 +76,24 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
     if options.follow:
         _follow(session, options)
-    found = list(islice(_select_events(session, options), options.limit))[::-1]
+    found: list[tuple[AuditEvent, bool]] = []
+    hidden = 0
+    for each in _select_events(session, options) if options.limit else ():
+        if _is_hidden(options, *each):
+            hidden += 1
+            continue
+        found.append(each)
+        if len(found) == options.limit:
+            break
+    found.reverse()
+    notes = [f"Not shown: {format_count(hidden, 'routine record')}. Add --all to see everything."] if hidden else []
     if not found:
-        return Result(list, note="no matching records in the audit log")
+        return Result(list, note=notes or "No matching records in the audit log.")
+    spare = [""] if all(trusted for _, trusted in found) else []
+    spare += ["RESULT"] if all(event.outcome in ("", "ok") for event, _ in found) else []
     headers = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
-    return Result(lambda: [_document(*each) for each in found], table=Table(headers, [_row(*each) for each in found]))
+    table = Table(headers, [_row(session, options, *each) for each in found], spare)
+    return Result(lambda: [_document(*each) for each in found], table=table, note=notes)
 
 
 def _follow(session: Session, options: Options) -> NoReturn:
@@ -80,19 +101,32 @@ def _follow(session: Session, options: Options) -> NoReturn:
     from json import dumps
 
     for event, trusted in follow_events(session, partial(sleep, _PAUSE)):
-        if _matches(session, event, options):
-            row = dumps(_document(event, trusted)) if options.json else "  ".join(filter(None, _row(event, trusted)))
+        if _matches(session, event, options) and not _is_hidden(options, event, trusted):
+            row = (
+                dumps(_document(event, trusted))
+                if options.json
+                else "  ".join(filter(None, _row(session, options, event, trusted)))
+            )
             session.output.line(escape_text(row))
     raise AssertionError("a log has no end")
 
 
-def _row(event: AuditEvent, trusted: bool) -> tuple[str, ...]:
+def _is_for_person(options: Options) -> bool:
+    return not options.json and os.isatty(STDOUT)
+
+
+def _is_hidden(options: Options, event: AuditEvent, trusted: bool) -> bool:
+    return trusted and not options.all and is_routine(event) and _is_for_person(options)
+
+
+def _row(session: Session, options: Options, event: AuditEvent, trusted: bool) -> tuple[str, ...]:
     program = f"{event.program} {event.purpose}".rstrip()
+    time = format_local(_moment(event), seconds=True)
     return (
         "" if trusted else "!",
-        format_local(_moment(event), seconds=True),
+        time.removeprefix(f"{date.today()} ") if _is_for_person(options) else time,
         event.record.op,
-        event.entries,
+        label_entries(session, event, options.pattern) if _is_for_person(options) else event.entries,
         event.outcome,
         f"{program} ({event.reason})" if event.reason else program,
     )

@@ -22,6 +22,7 @@ from ...audit_log import OpenedLog, describe_verdict, find_log
 from ...options import CommonOptions, flag, option
 from ...results import Result
 from ...session import Session
+from ..display import format_verdict_lines
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -68,7 +69,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
             "acknowledge this",
             store="audit log",
         )
-    lines = [*describe_verdict(verdict), *compared]
+    lines = format_verdict_lines([*describe_verdict(verdict), *compared])
     if not verdict.faults:
         lines.insert(0, f"No {'new ' * bool(verdict.accepted)}signs of tampering found.")
     return Result(lambda: _document(verdict), text="\n".join(lines), failure=failure)

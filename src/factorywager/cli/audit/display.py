@@ -1,0 +1,52 @@
+"""How the audit commands present records and verdicts to people."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final
+
+from ...model.operation import Verb
+from ...model.plurals import join_first
+from ...model.ref import is_reserved
+from ...system.terminal.width import terminal_width
+from ..output import STDOUT, fit_line, format_sentence
+from ..secrets.naming import find_manifest, find_variable, match_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ...middleware.audit.format.event import AuditEvent
+    from ..session import Session
+
+_LOOKUPS: Final = frozenset({Verb.EXISTS.name, Verb.LIST.name})
+_MAX_OWN_NAME: Final = 20  # characters
+_WIDE: Final = 120  # columns from which a row has room for three names
+
+
+def format_verdict_lines(clauses: Iterable[str]) -> list[str]:
+    """Return the clauses as sentences that fit the terminal; one that starts with ``FILE:LINE:`` keeps its form."""
+    return [fit_line(each if re.match(r"\S+:\d+: ", each) else format_sentence(each), 2, STDOUT) for each in clauses]
+
+
+def is_routine(event: AuditEvent) -> bool:
+    """Whether a successful operation only looked up names, or was an audit command's read of the log's key.
+
+    A record's reason decides nothing here, because any caller can set it with ``--reason``.
+    """
+    is_audit_command = str(event.record.members.get("by", "")).startswith("audit ")
+    is_own = is_audit_command and is_reserved(event.service) and event.record.op == Verb.GET.name
+    return not event.failed and (event.record.op in _LOOKUPS or is_own)
+
+
+def label_entries(session: Session, event: AuditEvent, pattern: str | None = None) -> str:
+    """Return the secrets under the names that the user knows, those that match the pattern first."""
+    if not event.refs:
+        return event.service
+    refs = sorted(event.refs, key=lambda ref: pattern is not None and not match_name(session, pattern, ref))
+    names = [(find_variable(session, ref) or ref.name) if event.service else str(ref) for ref in refs]
+    if is_reserved(event.service):  # most of these names are hashes, as wide as the terminal
+        names = [name if len(name) <= _MAX_OWN_NAME else f"{name[:_MAX_OWN_NAME]}..." for name in names]
+    text = join_first(names, 3 if terminal_width() >= _WIDE else 1)
+    manifest = find_manifest(session)
+    is_implied = not event.service or (manifest is not None and event.service == manifest.service)
+    return text if is_implied else f"{text} ({event.service})"
