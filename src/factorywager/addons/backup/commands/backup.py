@@ -128,7 +128,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     if removed:
         notes.append(f"Removed {format_count(len(removed), 'older backup')}.")
     if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
-        notes.append("You also have a vault; run `fw vault backup FILE --store vault` to back it up.")
+        notes.append("You also have a vault; run `fw store backup FILE --store vault` to back it up.")
     failure = None
     if collector.lost:
         more = f", and {len(collector.lost) - 1} more" if collector.lost[1:] else ""

@@ -171,7 +171,7 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
         yield f"To revoke {subject}: {sentence}"
     for ref, source in sorted(replaced)[:_MAX_NAMED]:
         step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `fw revoke {_format_entry(session, ref, source)}`"
+        step = step or f"run `fw secret revoke {_format_entry(session, ref, source)}`"
         yield f"A previous version of {_label_entry(session, report, ref)} may still be valid; {step}."
 
 
