@@ -65,6 +65,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - Docker and containers: guides/containers.md
       - GitHub Actions: guides/github-actions.md
       - PowerShell: guides/powershell.md
+      - git, Docker and npm: guides/integrate.md
       - Coding agents: guides/agents.md
       - Install packages in a sandbox: guides/sandbox.md
       - Python library: guides/library.md
@@ -89,8 +90,13 @@ nav:  # docs/site.py adds the pages that are not named here
       - Credential helpers: reference/tools.md
       - factorywager.toml: reference/manifest.md
       - Environment: reference/environment.md
+      - Coding agents: reference/agents.md
       - Broker clients: reference/clients.md
-      - The --contain sandbox: reference/contain.md
+      - The agent sandbox: reference/contain.md
+      - The install sandbox: reference/install-sandbox.md
+      - Forwarding: reference/forwarding.md
+      - Lease issuers: reference/leases.md
+      - Offline cache: reference/offline.md
       - Database TLS: reference/database-tls.md
       - Errors: reference/errors.md
       - File formats: reference/formats.md

@@ -17,6 +17,7 @@ from addons.rotation.test_ssh import Server
 from factorywager.model.ref import HELPERS
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import Done
+from harness.pages.transcript import check_transcripts
 from harness.parts import require
 from harness.process import Process, eventually
 from harness.protection import PASSPHRASE, protect
@@ -74,6 +75,14 @@ class Box:
 @pytest.fixture
 def box(machines: Machines, server: Server) -> Box:
     return Box(machines, server)
+
+
+def test_the_guide_s_example(box: Box, machines: Machines) -> None:
+    machines.write_manifest('[project]\nservice = "com.example.shop"\n[secrets]\nDATABASE_URL = {}\nSTRIPE_KEY = {}\n')
+    machines.store("com.example.shop", {"database-url": PASSWORD, "stripe-key": "sk_test_example"})
+    (machines.checkout / "shop").symlink_to(".")
+    text = (Path(__file__).parents[3] / "docs/guides/ssh.md").read_text()
+    check_transcripts(text.replace(" devbox ", f" -F {box.config} box "), machines.here.shell)
 
 
 def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: Machines) -> None:

@@ -24,7 +24,7 @@ from harness.process import WAIT_TIMEOUT
 from .running import first_request, outlives_its_lease, running
 
 RESOURCE = "https://ossrdbms-aad.database.windows.net"
-PAGE = (Path(__file__).parents[3] / "docs/guides/leases.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/reference/leases.md").read_text()
 (EXAMPLE,) = re.findall(r"^```toml\n(\[sources\.postgres\].*?)^```", PAGE, re.M | re.S)
 PROJECT = f'[project]\nname = "shop"\n{EXAMPLE}'
 VARIABLE = "PGPASSWORD"

@@ -23,7 +23,7 @@ from .running import first_request, outlives_its_lease, running
 pytestmark = pytest.mark.external
 
 ACCOUNT = "deploy@shop.iam.gserviceaccount.com"
-PAGE = (Path(__file__).parents[3] / "docs/guides/leases.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/reference/leases.md").read_text()
 (EXAMPLE,) = re.findall(r"^```toml\n(\[sources\.deploy\]\nkind = .lease.\ngoogle.*?)^```", PAGE, re.M | re.S)
 PROJECT = f'[project]\nname = "shop"\n{EXAMPLE}'
 VARIABLE = "CLOUDSDK_AUTH_ACCESS_TOKEN"

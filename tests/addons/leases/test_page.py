@@ -1,4 +1,4 @@
-"""The examples of docs/guides/leases.md, run as they stand there."""
+"""The examples of the leases guide and reference, run unchanged."""
 
 from __future__ import annotations
 
@@ -10,13 +10,16 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, replay_guide
+from harness.command_line import CommandLine
+from harness.pages.transcript import check_transcripts
 from harness.parts import require
 from harness.process import Process
 from harness.servers.lender import STAYS, Lending
 from harness.servers.ports import free_ports
 
-PAGE = (Path(__file__).parents[3] / "docs/guides/leases.md").read_text()
+DOCS = Path(__file__).parents[3] / "docs"
+GUIDE = (DOCS / "guides/leases.md").read_text()
+PAGE = GUIDE + (DOCS / "reference/leases.md").read_text()
 
 
 def _block(kind: str, holding: str) -> str:
@@ -29,7 +32,7 @@ def test_the_page_s_commands(shop: CommandLine, lending: Lending) -> None:
     declared = _block("toml", "sources.database")
     (shop.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     assert shop("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
-    replay_guide(_block("console", "lease list"), shop)
+    check_transcripts(GUIDE, shop.shell)
     lending.are_gone()
 
 

@@ -9,7 +9,7 @@ from typing import Final
 PAGE: Final = Path(__file__).parents[3] / "docs/reference/clients.md"
 SDKS: Final = Path(__file__).parents[1] / "peers/sdks/node_modules"
 _BEGIN, _END = "<!-- clients -->\n", "<!-- end of clients -->"
-_HEAD: Final = "| client | `--broker` | `--broker --contain` |\n|---|---|---|\n"
+_HEAD: Final = "| client | `fw agent run` | with `--sandbox` |\n|---|---|---|\n"
 
 
 class ClientTable:

@@ -10,7 +10,8 @@ import pytest
 
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.command_line import CommandLine, replay_guide
-from harness.servers.openbao import program
+from harness.pages.transcript import check_transcripts
+from harness.servers.openbao import TOKEN, Development, program
 
 PAGE = Path(__file__).parents[3] / "docs/stores/openbao.md"
 
@@ -24,7 +25,15 @@ def test_the_page_s_commands(store: OpenBaoStore, command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_the_offline_guide_s_command(store: OpenBaoStore, command: CommandLine) -> None:
-    assert command("set", "--store", "openbao", "--service", "shop", "DB_PASSWORD", stdin=b"example").status == 0
-    (block,) = re.findall(r"^```console\n(.*?)^```", (PAGE.parents[1] / "guides/offline.md").read_text(), re.M | re.S)
-    replay_guide(block, command)
+def test_the_offline_guide_s_commands(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
+    online, offline = (PAGE.parents[1] / "guides/offline.md").read_text().split("If the server is down")
+    (export,) = re.findall(r"^\$ (export .*)", online, re.M)
+    server = Development(tmp_path_factory.mktemp("openbao"))
+    command.env.update(BAO_ADDR=server.address, BAO_TOKEN=TOKEN)
+    try:
+        assert command("set", "other", stdin=b"made-up").status == 0  # creates the vault, which prints a notice
+        assert command("set", "--store", "openbao", "--service", "shop", "DB_PASSWORD", stdin=b"example").status == 0
+        check_transcripts(online, lambda line: command.shell(f"{export}\n{line}"))
+    finally:
+        server.stop()
+    check_transcripts(offline, lambda line: command.shell(f"{export}\n{line}"))

@@ -1,7 +1,7 @@
 """Leases from a program that the user names.  It is started once for each verb, as ``PROGRAM … VERB``.
 
-The protocol (docs/guides/leases.md): the program reads one JSON document from its standard input.  Values are never on
-its command line.
+The protocol (docs/reference/leases.md): the program reads one JSON document from its standard input.  Values are never
+on its command line.
 
 =======  ===========================  ==================================================================================
 verb     standard input               answer
@@ -33,7 +33,7 @@ from .lease import LeaseGrant
 if TYPE_CHECKING:
     from ...system.processes import ProcessResult
 
-_PROTOCOL_HINT: Final = "see the protocol in docs/guides/leases.md"
+_PROTOCOL_HINT: Final = "see the protocol in docs/reference/leases.md"
 
 
 class CommandLeaseIssuer:

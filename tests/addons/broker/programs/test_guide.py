@@ -1,10 +1,9 @@
-"""The commands of docs/guides/agents.md, typed from top to bottom on a machine that has nothing yet."""
+"""The commands of docs/guides/agents.md, typed from top to bottom in a newly imported project."""
 
 from __future__ import annotations
 
 import json
 import os
-import re
 import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -21,7 +20,7 @@ PAGE = Path(__file__).parents[4] / "docs/guides/agents.md"
 # A double of the agent, which needs an account: it makes the requests that its user asks for.
 _AGENT = f"""\
 #!/bin/sh
-for path in user orgs; do
+for path in user user/orgs; do
   curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" "https://{API}/$path"
   echo
 done
@@ -30,13 +29,13 @@ done
 
 @pytest.mark.long
 def test_a_reader_of_the_guide_gets_an_agent_that_works(servers: Services) -> None:
-    require("curl")
+    require("curl", "bwrap")
     text = PAGE.read_text().replace("api.github.com", API)  # no test sends anything to GitHub
-    typed = re.sub(r"^```console\n\$ (.*\n)", r"```sh\n\1```\n\n```console\n", text, flags=re.M)
     with TemporaryDirectory(prefix="fw") as home:
         programs, folder = Path(home, ".local/bin"), Path(home, "shop")
         programs.mkdir(parents=True)
         folder.mkdir()
+        (folder / ".env").write_text(f"GITHUB_TOKEN={TOKEN}\n")
         ours = f"exec '{sys.executable}' -m harness.brokered '{json.dumps(servers.places)}' \"$@\""
         for name, script in (("fw", f"#!/bin/sh\n{ours}\n"), ("claude", _AGENT)):
             (programs / name).write_text(script)
@@ -51,7 +50,8 @@ def test_a_reader_of_the_guide_gets_an_agent_that_works(servers: Services) -> No
         }
         shell = Shell(env, folder)
         try:
-            follow(typed, shell, secret=TOKEN, edit=lambda kind, block: None)
+            assert shell.type("fw import --yes").status == 0
+            follow(text, shell, edit=lambda kind, block: None)
         finally:
             shell.close()
     assert ("GET", API, "/user") in servers.seen
