@@ -1,4 +1,4 @@
-"""Adds a rule to the manifest. An allowed project stays allowed, because the user has reviewed the rule."""
+"""Add or remove a rule. An allowed project stays allowed, because the user has chosen the change."""
 
 from __future__ import annotations
 
@@ -6,31 +6,38 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, cast
 
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ...model import __version__
 from ...model.named_tuple import NamedTuple
 from ...project.location import resolve_start_directory
 from ...project.manifest import profiles
+from ...project.manifest.tree import ValueTree, parse_manifest
 from ...project.manifest.writing import UneditableManifestError, append_to_list, set_keys
 from ...project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
 from ...project.manifest_search import ManifestSearch
 from ...project.project import Project, load_project
 from ...project.trust import Trust
+from .list_editing import remove_from_list
 
 
 class RuleChange(NamedTuple):
-    """A change that is not written yet.  Without a variable's name, it adds an entry to ``hosts``."""
+    """A change that is not written yet.  Without a variable's name, it changes ``hosts``.
+
+    Attributes:
+        removed: the items that leave the list; empty if the rule is added.
+    """
 
     name: str
     request: str
     file: ManifestFile
     change: ManifestChange
+    removed: Sequence[str] = ()
 
     @property
     def _place(self) -> tuple[str, ...]:
-        """The path of the list that grows."""
+        """The path of the list that changes."""
         return ("secrets", self.name, "requests") if self.name else ("agents", "hosts")
 
     @property
@@ -71,7 +78,8 @@ class RuleChange(NamedTuple):
     def _is_only_change(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
         """Whether this rule is the only difference between two effective manifests."""
         (had, rest), (has, other) = (_split_list({**each, "origins": None}, self._place) for each in (before, after))
-        return has in (had, [*had, self.request]) and rest == other
+        wanted = [each for each in had if each not in self.removed] if self.removed else [*had, self.request]
+        return has in (had, wanted) and rest == other
 
 
 def _split_list(table: Mapping[str, Any], path: Sequence[str]) -> tuple[list[str], Mapping[str, Any]]:
@@ -87,18 +95,13 @@ def plan_host(project: Project, host: str) -> RuleChange:
     Raises:
         ConflictError: nothing can be added to the file as it is written.
     """
-    start = resolve_start_directory(None)
-    layers = ManifestSearch(start, os.environ).find_all(project.manifest.profiles).layers
-    trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
-    if trees:
-        file = read_manifest_file(os.path.join(start, str(trees[-1].place(("agents", "hosts"))).rsplit(":", 2)[0]))
-    else:
-        file = find_nearest_manifest(start, project.root)
+    places = _find_host_lists(project)
+    file = _read_file_at(places[-1]) if places else find_nearest_manifest(resolve_start_directory(None), project.root)
     table = (*file.below, "agents")
     try:
         text = (
             append_to_list(file.text, (*table, "hosts"), host)
-            if trees
+            if places
             else set_keys(file.text, table, {"hosts": [host]})
         )
     except UneditableManifestError as error:
@@ -126,6 +129,55 @@ def plan_rule(project: Project, name: str, request: str) -> RuleChange:
         file = find_nearest_manifest(start, project.root)
         change = file.plan_request_rule(name, request)
     return RuleChange(name, request, file, change)
+
+
+def plan_host_removal(project: Project, spellings: Sequence[str]) -> RuleChange:
+    """The change that removes an entry of ``hosts``, in each of its spellings.
+
+    Raises:
+        ConflictError: the file cannot be edited as it is written, or is not one of the project's.
+    """
+    places = _find_host_lists(project)
+    if not places:
+        raise ConflictError(
+            f"{spellings[0]} is allowed by your own configuration, not by this project",
+            hint="remove it from `hosts` under [agents] there",
+        )
+    return _plan_removal("", places[-1], spellings)
+
+
+def plan_rule_removal(project: Project, name: str, spellings: Sequence[str]) -> RuleChange:
+    """The change that removes one of a variable's rules, in each of its spellings, from the list that counts.
+
+    Raises:
+        ConflictError: the file cannot be edited as it is written.
+    """
+    return _plan_removal(name, project.manifest.origin(name, "requests")[-1], spellings)
+
+
+def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange:
+    """Remove items from the list at a place. An empty list stays, or the list of an earlier file would count again."""
+    file = _read_file_at(place)
+    tree = parse_manifest(file.raw, file.path)
+    assert isinstance(tree, ValueTree)  # it is part of a project that was compiled
+    path = next(key for key, at in tree.places.items() if place.endswith(f":{at.line}:{at.column}"))
+    try:
+        text = remove_from_list(file.text, cast("tuple[str, ...]", path), spellings)
+    except UneditableManifestError as error:
+        hint = f'remove "{spellings[0]}" from the list at {place} manually, then run `fw allow`'
+        raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
+    return RuleChange(name, spellings[0], file, file.plan_change(text), spellings)
+
+
+def _find_host_lists(project: Project) -> list[str]:
+    """The places of ``hosts`` in the project's files; the last one counts."""
+    layers = ManifestSearch(resolve_start_directory(None), os.environ).find_all(project.manifest.profiles).layers
+    trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
+    return [str(tree.place(("agents", "hosts"))) for tree in trees]
+
+
+def _read_file_at(place: str) -> ManifestFile:
+    return read_manifest_file(os.path.join(resolve_start_directory(None), place.rsplit(":", 2)[0]))
 
 
 def _list_allowed_profiles(selected: Sequence[str]) -> list[tuple[Sequence[str], Project]]:

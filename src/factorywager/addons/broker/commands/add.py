@@ -8,8 +8,7 @@ With --host, it allows connections to a host that the sandbox or `others = "refu
 Without a port, HOST stands for ports 443 and 80.
 
 The change to factorywager.toml is shown for confirmation, so this command needs a terminal. If you have already run
-`fw allow` for the project, you do not need to run it again. To remove a rule, delete it from `requests` or `hosts` in
-that file, then run `fw allow`.
+`fw allow` for the project, you do not need to run it again. To remove a rule, use `fw agent rule remove`.
 """
 
 from __future__ import annotations
@@ -38,9 +37,10 @@ if TYPE_CHECKING:
     from .documents import RuleAdded
 
 
-def _parse_rule(
+def parse_rule_argument(
     text: str, read: Callable[[str], AllowedRequest] = parse_request_rule, what: str = "rule"
 ) -> AllowedRequest:
+    """Parse a rule from the command line, rejecting one that contains a secret."""
     from ....detection.tokens import identify_token
 
     if identify_token(text) is not None:
@@ -53,18 +53,19 @@ def _parse_rule(
         raise ArgumentValueError(f"the {what} {error}") from None
 
 
-def _read_host(text: str) -> str:
-    _parse_rule(text, parse_host, "host")
+def parse_host_argument(text: str) -> str:
+    """Validate a host from the command line, and return it in lowercase."""
+    parse_rule_argument(text, parse_host, "host")
     return text.lower()
 
 
 class Options(DryRunOptions, ProjectOptions):
     name: str | None = optional("NAME", "variable that holds the secret")
     request: AllowedRequest | None = optional(
-        "REQUEST", "requests that may use the secret: [METHODS] HOST[/PATH]", read=_parse_rule
+        "REQUEST", "requests that may use the secret: [METHODS] HOST[/PATH]", read=parse_rule_argument
     )
     host: str | None = option(
-        "--host", "HOST[:PORT]", "allow connections to this host, without any secret", read=_read_host
+        "--host", "HOST[:PORT]", "allow connections to this host, without any secret", read=parse_host_argument
     )
 
 
@@ -167,7 +168,7 @@ def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
             f"cannot tell which API {declaration.variable} is for",
             hint=f"specify the host, for example: fw agent rule add {declaration.variable} api.example.com",
         )
-    return _parse_rule(
+    return parse_rule_argument(
         session.prompts.line(f"Host that may receive {declaration.variable} (for example, api.example.com)")
     )
 

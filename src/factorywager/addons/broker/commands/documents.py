@@ -16,6 +16,15 @@ class RuleAdded(TypedDict):
     dry_run: DryRun
 
 
+class RuleRemoved(TypedDict):
+    name: Annotated[str, Schema(description="the variable; empty for --host")]
+    request: Annotated[str, Schema(description="the rule, or the host")]
+    path: Annotated[str, Schema(description="file that contained the rule")]
+    removed: Annotated[bool, Schema(description="false in a dry run")]
+    allowed: Annotated[bool, Schema(description="whether the other rules are in effect, which requires `fw allow`")]
+    dry_run: DryRun
+
+
 class RuleShown(TypedDict):
     """A rule, or a request that no rule allows."""
 

@@ -1,7 +1,7 @@
 """List the broker's rules, how often each was used, and the requests and hosts it blocked.
 
-Add a rule with `fw agent rule add`, or allow a host with `fw agent rule add --host`. To remove one, edit `requests` or
-`hosts` in factorywager.toml.
+Add a rule with `fw agent rule add`, or allow a host with `fw agent rule add --host`. Remove either with
+`fw agent rule remove`.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The rest of the file is left unchanged, and no value is stored: use `fw setup` or `fw set` for that. The command fails
 if the variable is already declared in this manifest or in a parent directory's. To change an existing declaration,
-edit its `[secrets.NAME]` table.
+edit its `[secrets.NAME]` table. To remove one, use `fw project remove`.
 """
 
 from __future__ import annotations
@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 
 def _parse_variable_name(text: str) -> str:
+    if "=" in text:
+        raise ArgumentValueError("expected a name, not NAME=VALUE; to store a value, run `fw set NAME`")
     if not VARIABLE_NAME.fullmatch(text):
         raise ArgumentValueError(
             "invalid variable name: use letters, digits and underscores, and do not start with a digit"

@@ -20,6 +20,21 @@ class Declared(TypedDict):
     dry_run: DryRun
 
 
+class RemainingValue(TypedDict):
+    store: str
+    service: str
+    name: str
+
+
+class Undeclared(TypedDict):
+    """One variable that `project remove` removed."""
+
+    name: str
+    path: str
+    remaining: Annotated[list[RemainingValue], Schema(description="its stored values, which were not deleted")]
+    dry_run: DryRun
+
+
 class KeyExplained(TypedDict):
     """One key of a declaration."""
 

@@ -1,0 +1,66 @@
+"""Remove a variable from the manifest, so that `fw run` no longer requires or passes it.
+
+The variable's broker rules are removed with it, and the rest of the file is left unchanged. No value is deleted: the
+command lists the stored values that remain, and how to delete them. To remove both in one step, use
+`fw delete NAME --undeclare`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from ....model.ref import describe_store, format_ref_arguments
+from ....model.shell import quote_argument
+from ....project.delivery import check_declared
+from ....project.inventory import ValueLocation, take_inventory
+from ...options import DryRunOptions, ProjectOptions, argument, parse_new_name
+from ...output import format_sentence
+from ...results import Result
+from ...session import Session
+from .. import current
+from ..declaration_removal import plan_removal
+
+if TYPE_CHECKING:
+    from .documents import Undeclared
+
+
+class Options(DryRunOptions, ProjectOptions):
+    name: str = argument("NAME", "name of the variable", read=parse_new_name)
+
+
+def run(session: Session, options: Options) -> Result[Undeclared]:
+    project = current.project(session)
+    check_declared(project.manifest, [options.name])
+    removal = plan_removal(session, options.name, hint="edit the manifest by hand")
+    with closing(session.run(take_inventory(current.resolver(session), [options.name]))) as inventory:
+        places = [each for each in inventory.places if each.resolver.project.directory == project.directory]
+        remaining = [(each.operations.name, each.ref) for each in places if each.operations and each.ref]
+        advice = list(dict.fromkeys(_describe_values(session, places)))
+    (note,) = removal.apply(session)
+    return Result(
+        lambda: {
+            "name": options.name,
+            "path": os.path.relpath(removal.change.path),
+            "remaining": [{"store": store, "service": ref.service, "name": ref.name} for store, ref in remaining],
+            "dry_run": options.dry_run,
+        },
+        note=[format_sentence(note), *(advice or ["It has no stored value."])],
+    )
+
+
+def _describe_values(session: Session, places: Sequence[ValueLocation]) -> Iterator[str]:
+    """Say where the variable still has a value, and how to delete it."""
+    for place in places:
+        if place.operations is not None and place.ref is not None:
+            store = place.operations.name
+            option = session.store_option if store == session.store else f" --store {quote_argument(store)}"
+            command = f"fw delete{option} {format_ref_arguments(place.ref)}"
+            yield f"A value remains in {describe_store(store)}. To delete it, run `{command}`."
+        elif place.error is not None:
+            yield f"A value may remain in {place.description}, which could not be checked: {place.error.message}."
+        elif place.kind in ("store", "file", "dotenv"):
+            where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+            yield f"A value remains in {where}."
