@@ -66,6 +66,8 @@ LINES: dict[str, tuple[str, ...]] = {
     "completion": ("bash",),
     "add": ("NEW",),
     "rule add": ("TOKEN", "api.example.com"),
+    "rule remove": ("TOKEN",),
+    "project remove": ("TOKEN",),
     "check": ("--offline",),
     "setup": ("TOKEN",),
     "explain": ("TOKEN",),
@@ -75,6 +77,8 @@ LINES: dict[str, tuple[str, ...]] = {
     "team init": ("alice",),
     "team add": ("carol", "age14rffztcja09yz6u62cvw9ryuwsgmz5jpzfkr34udn2zw9ycnqpusw97xfx"),
     "team remove": ("bob",),
+    "team push": ("MINE",),
+    "team pull": ("THEIRS",),
     "team choose": ("token", "alice"),
     "sync plan": ("--save", "plan.json"),
     "lease revoke": ("s",),
@@ -163,8 +167,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         _fill(command)
     if name.startswith("audit "):
         assert command("audit", "on").status == 0
-    if name in (*NEEDS_PROJECT, "import", "migrate", "agent uninstall"):
-        (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
+    if name in (*NEEDS_PROJECT, "import", "migrate", "agent uninstall", "rule remove"):
+        rule = 'requests = ["example.com"]\n' if name == "rule remove" else ""
+        (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rule}')
         assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
     if name == "run":
         assert _run(command, name).status == 0  # the first run creates the key for the record of delivered values
@@ -177,7 +182,9 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         assert command("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
     if name == "get-db":
         assert command("store-db", "host", "5432", "user", "-", "database", stdin=b"made-up").status == 0
-    if name.startswith("team ") and name not in ("team init", "team key"):
+    if name in ("team push", "team pull"):
+        team.share(command)
+    elif name.startswith("team ") and name not in ("team init", "team key"):
         team.begin(command)
     if "sync" in name:
         team.pair(command)

@@ -80,6 +80,13 @@ def _brought(heard: Heard) -> bool:
     ]
 
 
+def _copied(name: str) -> Callable[[Heard], bool]:
+    """One write in the project's service, and whatever was read."""
+    return lambda heard: (
+        [each[2] for each in heard if each[0].startswith(("set", "delete")) and each[1] == "p"] == [(name,)]
+    )
+
+
 def _opened(heard: Heard) -> bool:
     """Nothing but the key of the sealed records."""
     return {(verb, service) for verb, service, _ in heard} == {("get", reserved.VAULT)}
@@ -159,6 +166,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "import": (["--all"], lambda heard: _migrated(heard, "local.")),
     "init": ([], lambda heard: all(verb == "get" for verb, _, _ in heard)),
     "add": (["NEW"], _exactly()),
+    "project remove": (["TOKEN"], _wrote()),
     "check": ([], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)))),
     "setup": (["TOKEN"], _set_up),
     "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)), ("list", "p", ()))),
@@ -169,6 +177,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "allow": ([], _exactly()),
     "mcp": ([], _exactly()),  # no agent asks for anything
     "rule add": (["TOKEN", "api.example.com", "--dry-run"], _exactly()),  # without that, it asks a person
+    "rule remove": (["TOKEN"], _exactly()),
     "rule list": ([], _exactly()),
     "deny": ([], _exactly()),
     "schema": ([], _exactly()),
@@ -204,6 +213,8 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "team add": (["carol", _ANOTHER], _exactly(("rekey", None, ()), ("status", None, ()))),
     "team remove": (["bob"], _exactly(("rekey", None, ()), ("status", None, ()))),
     "team list": ([], _exactly(("status", None, ()))),
+    "team push": (["MINE"], _copied("mine")),
+    "team pull": (["THEIRS"], _copied("theirs")),
     "team repair": ([], _exactly(("repair", None, ()))),
     "team choose": (
         ["token", "alice"],
@@ -248,8 +259,14 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
     (tmp_path / ".env").write_text("API_TOKEN=made_up_token_123456\n")
     if name in NEEDS_PROJECT:
         (tmp_path / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
+    if name == "rule remove":
+        (tmp_path / "factorywager.toml").write_text(
+            '[project]\nname = "p"\n[secrets.TOKEN]\nrequests = ["example.com"]\n'
+        )
     if name == "team init":
         team.have_key(command)
+    elif name in ("team push", "team pull"):
+        team.share(command)
     elif name.startswith("team "):
         team.begin(command)
     if "sync" in name:

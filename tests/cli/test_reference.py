@@ -32,7 +32,7 @@ from harness.pages.reference import (
     schema_file,
 )
 from harness.servers.lender import leave
-from harness.team import SOMEBODY, pair
+from harness.team import SOMEBODY, pair, share
 
 _COMMON = PAGE.partition("## Common options")[2].partition("\n## ")[0]
 _SHARED = PAGE.partition("## Shared options")[2].partition("\n## ")[0]
@@ -156,6 +156,7 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "import": [("import", "--all")],
     "init": [("init",)],
     "add": [("init",), ("add", "NEW")],
+    "project remove": [("init",), ("set", "OTHER", "made-up"), ("project", "remove", "OTHER")],
     "check": [("init",), ("check", "--code", "--offline")],
     "setup": [("init",), ("setup", "--dry-run")],
     "explain": [("init",), ("explain", "OTHER")],
@@ -166,6 +167,7 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "deny": [("init",), ("allow",), ("deny",)],
     "schema": [("schema",)],
     "rule add": [("init",), ("rule", "add", "OTHER", "api.example.com", "--dry-run")],
+    "rule remove": [("rule", "remove", "TOKEN")],
     "rule list": [("init",), ("rule", "list")],
     "integrate": [("integrate", "--list")],
     "vault init": [("vault", "init")],
@@ -181,6 +183,8 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "team add": [("team", "init", "alice"), ("team", "add", "bob", SOMEBODY)],
     "team remove": [("team", "init", "alice"), ("team", "add", "bob", SOMEBODY), ("team", "remove", "bob")],
     "team list": [("team", "init", "alice"), ("team", "list")],
+    "team push": [("team", "push", "MINE")],
+    "team pull": [("team", "pull", "THEIRS")],
     "team repair": [("team", "init", "alice"), ("team", "repair")],
     "team choose": [
         ("team", "init", "alice"),
@@ -239,6 +243,11 @@ def test_every_document_is_as_its_schema_says(name: str, command: CommandLine) -
         command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
     if "sync" in name:
         pair(command)
+    if name in ("team push", "team pull"):
+        share(command)
+    if name == "rule remove":
+        manifest = '[project]\nname = "p"\n[secrets.TOKEN]\nrequests = ["example.com"]\n'
+        (command.directory / "factorywager.toml").write_text(manifest)
     if name.startswith("lease"):
         leave(command)
     for line in _EXAMPLES[name]:

@@ -140,5 +140,5 @@ def _difference(command: str, wanted: list[str], said: list[str]) -> str:
 # The commands that do nothing without a manifest.
 NEEDS_PROJECT = (
     *("add", "check", "setup", "explain", "export", "env-file", "inject", "hook", "allow", "deny", "schema"),
-    *("rule add", "rule list", "agent install"),
+    *("rule add", "rule list", "agent install", "project remove"),
 )

@@ -28,6 +28,15 @@ def begin(command: CommandLine) -> None:
         assert done.status == 0, done.err
 
 
+def share(command: CommandLine) -> None:
+    """A project ``p`` that reads the team file. Only the user has ``MINE``, and only the team has ``THEIRS``."""
+    have_key(command)
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.MINE]\n[secrets.THEIRS]\n')
+    for line in (("team", "init", "alice"), ("set", "MINE"), ("set", "THEIRS", "--store", "team")):
+        done = command(*line, stdin=b"made-up")
+        assert done.status == 0, done.err
+
+
 def pair(command: CommandLine) -> None:
     """A project ``p`` in the command's directory, whose file names the team's as its other store."""
     begin(command)

@@ -36,9 +36,9 @@ _FOLDERS: Final = {
     "addons.diagnostics": "status, doctor, checkup",
     "addons.rotation": "rotate, revoke",
     "migration": "import, migrate, adopt, init, setup, check",
-    "cli.project": "add, explain, allow, deny, schema",
+    "cli.project": "add, project remove, explain, allow, deny, schema",
     "running": "run, export, env-file, inject, hook, agent run, store export",
-    "addons.broker": "rule add, rule list, mcp",
+    "addons.broker": "rule add, rule remove, rule list, mcp",
     "addons.forwarding": "ssh, forward",
     "addons.integrations": "integrate, helper, agent install, agent uninstall",
     "addons.scan": "scan, prove",
@@ -50,7 +50,7 @@ _FOLDERS: Final = {
     "cli.vault": "vault init, vault status, vault unlock, vault lock, vault rekey, vault repair, vault history",
     "addons.backup": "vault backup, vault restore",
     "cli.team": "team init, team key, team add, team remove, team list, team choose, team repair",
-    "addons.sync": "sync plan, sync apply, sync watch, sync status, sync undo, store sync",
+    "addons.sync": "sync plan, sync apply, sync watch, sync status, sync undo, store sync, team push, team pull",
     "cli.audit": "audit on, audit off, audit show, audit verify, audit review, audit report, audit export, "
     "audit checkpoint, audit prune",
 }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
@@ -11,15 +12,15 @@ from typing import Final, NamedTuple, TypeAlias
 
 from ..errors import FactoryWagerError
 from ..flow import Flow
-from ..model import Ref, Secret
+from ..model import Ref, Secret, __version__
 from ..model.partial_values import PartialValues
-from ..model.ref import format_ref_arguments
+from ..model.ref import entry_name, format_ref_arguments
 from ..model.reference import format_reference
 from ..model.settings import Settings
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import FILE, STORE
-from . import known_copies
+from . import known_copies, team_overrides
 from .manifest.compiled import Declaration, Manifest
 from .sources.store_source import StoreSource
 
@@ -38,6 +39,11 @@ class EntryPair(NamedTuple):
     name: str
     own: Ref
     team: Ref
+
+    @property
+    def has_one_name(self) -> bool:
+        """Whether the entries' names differ at most in spelling, as a sync requires."""
+        return entry_name(self.own.name) == entry_name(self.team.name)
 
 
 class TeamDifference(NamedTuple):
@@ -134,6 +140,17 @@ class TeamCopies:
         """Which entry of each pair has changed since both were equal; no value is read."""
         return {pair: self._find_changed(pair, dates) for pair, dates in (yield from self._read_dates(pairs)).items()}
 
+    def record_overrides(self, pairs: Collection[EntryPair]) -> Flow[None]:
+        """Remember that the user has set these entries in place of the team's current values."""
+        for pair, (_, team) in (yield from self._read_dates(pairs)).items():
+            if team is not None:
+                team_overrides.record_override(self.own.name, pair.own, team)
+
+    def find_overrides(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
+        """The pairs whose team value has not changed since `record_overrides`."""
+        dates = {pair: team for pair, (_, team) in (yield from self._read_dates(pairs)).items() if team is not None}
+        return {pair for pair, team in dates.items() if team_overrides.is_override(self.own.name, pair.own, team)}
+
     def is_outdated(self, pair: EntryPair) -> Flow[bool]:
         """See `TeamDifference.is_outdated`."""
         dates = (yield from self._read_dates([pair]))[pair]
@@ -143,19 +160,29 @@ class TeamCopies:
         """Whether the user's entry is protected."""
         return bool((yield from self.own.find_protected(pair.own.service, [pair.own.name])))
 
-    def format_copy_command(self, pair: EntryPair, *, to_team: bool, is_protected: bool = False) -> str:
-        """The commands that give one entry the value of the other; a team file takes no protected value."""
-        own = quote_argument(self._own_store or self.own.name)
+    def format_copy_command(
+        self, pair: EntryPair, *, to_team: bool, is_protected: bool = False, force: bool = False
+    ) -> str:
+        """The commands that give one entry the value of the other; a team file takes no protected value.
+
+        Args:
+            force: whether the entry that is replaced may have a change of its own.
+        """
+        store = self._format_store_option()
+        first = (
+            f"`fw protect --undo {store}{format_ref_arguments(pair.own)}`, then " if to_team and is_protected else ""
+        )
+        if self._is_transferable(pair) and (to_team or not is_protected):
+            profiles = ",".join(each for each in self._manifest.profiles if each != "default")
+            profile = f"--profile {quote_argument(profiles)} " if profiles else ""
+            options = f"{profile}{store}{'--force' if force else ''}"
+            return first + f"`fw team {'push' if to_team else 'pull'} {pair.name} {options}".rstrip() + "`"
         if to_team:
-            source, target, stores = pair.own, pair.team, f"{self._format_store_option()}--to-store {STORE}"
+            source, target, stores = pair.own, pair.team, f"{store}--to-store {STORE}"
         else:
+            own = quote_argument(self._own_store or self.own.name)
             source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
         renamed = "" if source == target else f" {quote_argument(format_reference(target))}"
-        first = (
-            f"`fw protect --undo {self._format_store_option()}{format_ref_arguments(source)}`, then "
-            if to_team and is_protected
-            else ""
-        )
         return f"{first}`fw secret copy {stores} --yes {format_ref_arguments(source)}{renamed}`"
 
     def format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
@@ -172,6 +199,17 @@ class TeamCopies:
     @cached_property
     def _unshared(self) -> set[str]:
         return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
+
+    def _is_transferable(self, pair: EntryPair) -> bool:
+        """Whether `fw team push NAME` and `fw team pull NAME`, in the current directory, mean exactly this pair."""
+        from .project import load_project
+
+        manifest = self._manifest
+        if pair.name in manifest.declarations and pair.has_one_name and pair.own.service == manifest.services[0]:
+            with suppress(FactoryWagerError):  # in a monorepo, the manifest may be that of another directory
+                here = load_project(None, manifest.profiles, os.environ, __version__).manifest
+                return here.services[0] == pair.own.service
+        return False
 
     def _format_store_option(self) -> str:
         is_usual = self._own_store == Settings.current().named_store
@@ -205,14 +243,16 @@ class TeamCopies:
     def _describe(self, pair: EntryPair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> TeamDifference:
         """Describe a difference. The command that copies the newer value is suggested first."""
         subject = f"{pair.name} in your {self.own.name} store"
-        if None not in dates and self._find_changed(pair, dates) == "team":
-            update = f"to update your copy, run {self.format_copy_command(pair, to_team=False)}"
+        changed = self._find_changed(pair, dates)
+        is_outdated = None not in dates and changed == "team"
+        pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=not is_outdated)
+        if is_outdated:
+            update = f"to update your copy, run {pull}"
             return TeamDifference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
-        suggestions = [
-            f"to use the team's value, run {self.format_copy_command(pair, to_team=False)}",
-            f"to share yours, run {self.format_copy_command(pair, to_team=True, is_protected=is_protected)}",
-        ]
         (own, team), newer = dates, ""
+        is_ahead = changed == "own" or (team is not None and team_overrides.is_override(self.own.name, pair.own, team))
+        push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=not is_ahead)
+        suggestions = [f"to use the team's value, run {pull}", f"to share yours, run {push}"]
         if own is not None and team is not None:
             newer, suggestions = (
                 (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)

@@ -147,7 +147,7 @@ def test_a_person_sees_the_rename_and_settles_the_conflict(command: CommandLine)
     do("delete", "--service", "p", "old")
     do("set", "--service", "p", "new", value="made-up")
     shown = do("sync", "plan", "--prune")
-    assert re.search(r"^old +rename to new +-$", shown, re.M), shown
+    assert re.search(r"^old +rename to new$", shown, re.M), shown
     do("sync", "apply", "--prune")
     do("set", "--service", "p", "new", "--store", "team", value="theirs")
     do("set", "--service", "p", "new", value="ours")

@@ -176,7 +176,7 @@ def test_status_names_what_a_former_member_could_read(command: CommandLine, alic
     (line,) = re.findall(r"`fw ([^`]+)`", done.out.decode())
     done = alice(*line.split(), stdin=b"made-up-token-new")
     assert done.status == 0, done.err
-    (revoke,) = re.findall(r"`fw (revoke [^`]+)`", done.err)
+    (revoke,) = re.findall(r"`fw (secret revoke [^`]+)`", done.err)
     assert "1 needs attention" in alice("status", "--store", "team").err
     assert alice(*revoke.split(), "--done").status == 0
     assert "no problems found" in alice("status", "--store", "team").err

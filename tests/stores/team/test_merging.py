@@ -80,7 +80,7 @@ def test_two_values_of_one_entry_are_a_conflict_until_somebody_chooses(team: Tea
     team.merge(how)
     with pytest.raises(ConflictError, match="alice and bob") as caught:
         team.get(team.alice, "one")
-    assert "team choose" in str(caught.value.hint)
+    assert "team resolve" in str(caught.value.hint)
     assert team.get(team.alice, "two") == "2"
     assert [(ref.name, by) for ref, by in team.alice.team().conflicts] == [("one", ["alice", "bob"])]
     value = blocking.run(team.alice.store.admin.read_value_by_member(Ref(SERVICE, "one"), "bob", Member.terms()))

@@ -6,6 +6,7 @@ Start at `syncer`.
 `remote.SyncRemote`       the two services and the direction of changes, from the manifest
 `side.SyncSide`           one of the two stores: fingerprints of its entries, and conditional writes
 `merging`                 the change that each entry needs, and the reasons to hold it back
+`one_way.Transfer`        what `team push` and `team pull` do with each of these changes
 `base.SyncBase`           the last synced state of each entry, in the encrypted records
 `history.SyncHistory`     earlier syncs, and which each side has seen: a store may have been restored
 `record.AppliedChange`    the journal record of one change, so that it can be undone

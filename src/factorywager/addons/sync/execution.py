@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import groupby
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
@@ -37,6 +37,7 @@ class ChangePlan(NamedTuple):
         seal: of the states of both sides: another plan has the same only if nothing has changed in between.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
         labels, twins: see `spellings.MatchedSpellings`.
+        synced: the entries that have a last synced state.
     """
 
     changes: Sequence[EntryChange]
@@ -44,6 +45,7 @@ class ChangePlan(NamedTuple):
     older: str | None = None
     labels: Mapping[str, str] = MappingProxyType({})
     twins: Mapping[str, str] = MappingProxyType({})
+    synced: Collection[str] = ()
 
     def label(self, name: str) -> str:
         """What the user calls an entry: in a project, its variable."""

@@ -175,6 +175,23 @@ def resolve_conflicts(
     return [resolve_conflict(change, consent, here, there) for change in changes]
 
 
+def apply_choices(changes: Sequence[EntryChange], chosen: Mapping[str, EntryChange]) -> list[EntryChange]:
+    """Keep only the changes that were chosen from an earlier plan, and the entries that need none.
+
+    A chosen change is withheld if either side has changed since that plan.
+    """
+    kept = []
+    for change in changes:
+        choice = chosen.get(change.name)
+        if choice is not None and (choice.here, choice.there) == (change.here, change.there):
+            kept.append(change._replace(action=choice.action))
+        elif choice is not None:
+            kept.append(change._replace(held="it was changed by another process; run the command again"))
+        elif change.action is SyncAction.NONE:
+            kept.append(change)
+    return kept
+
+
 def detect_renames(changes: Sequence[EntryChange]) -> list[EntryChange]:
     """Pair each deletion with the new entry that has its value, if any, as a rename."""
     new: dict[tuple[bool, str | None], str] = {}

@@ -27,6 +27,7 @@ from .merging import (
     SyncAction,
     SyncConsent,
     SyncedState,
+    apply_choices,
     detect_renames,
     hold_back,
     merge,
@@ -98,15 +99,16 @@ class Syncer:
         self._operations = operations
         self._other = other
         self._now = now
+        self._temporary_fingerprints = Fingerprints()  # for plans, until the records have a key
         self._records: JournalReader[AppliedChange] | None = None
 
     # --- looking: nothing is written --------------------------------------------------------------
 
-    def plan(self, consent: SyncConsent = _NONE) -> Flow[ChangePlan]:
-        """The changes that a run would make; values are read only where something has changed."""
+    def plan(self, consent: SyncConsent = _NONE, chosen: Mapping[str, EntryChange] | None = None) -> Flow[ChangePlan]:
+        """The changes that `apply` would make; values are read only where something has changed."""
         records = yield from self._open_reader()
-        fingerprints = (yield from records.fingerprints()) or Fingerprints()
-        plan, _ = yield from self._plan(fingerprints, SyncBase(records, self.pairing.key), consent)
+        fingerprints = (yield from records.fingerprints()) or self._temporary_fingerprints
+        plan, _ = yield from self._plan(fingerprints, SyncBase(records, self.pairing.key), consent, chosen)
         return plan
 
     def check_writable(self, plan: ChangePlan) -> Flow[dict[str, FactoryWagerError]]:
@@ -138,12 +140,14 @@ class Syncer:
         consent: SyncConsent = _NONE,
         seal: str | None = None,
         agree: Callable[[ChangePlan], None] = lambda plan: None,
+        chosen: Mapping[str, EntryChange] | None = None,
     ) -> Flow[SyncOutcome]:
         """Make a plan, and carry it out.
 
         Args:
             seal: of the plan that the user has seen; any other is refused.
             agree: gets the plan before anything is done, and raises an error to end the run.
+            chosen: the only changes to make, by name: those of an earlier plan, each with the action to take.
 
         Raises:
             ConflictError: something has changed since that plan was made; or undoing was interrupted.
@@ -165,7 +169,7 @@ class Syncer:
                 if journal.unfinished:  # what it did not do is planned again
                     yield from writer.set_stage(journal, Stage.DONE)
             base = SyncBase(writer.records, self.pairing.key)
-            plan, comparison = yield from self._plan(writer.fingerprints, base, consent)
+            plan, comparison = yield from self._plan(writer.fingerprints, base, consent, chosen)
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
                     "the plan is out of date: secrets have changed since it was created",
@@ -276,7 +280,7 @@ class Syncer:
         return _Comparison(local_states, remote_states, known, older, history)
 
     def _plan(
-        self, fingerprints: Fingerprints, base: SyncBase, consent: SyncConsent
+        self, fingerprints: Fingerprints, base: SyncBase, consent: SyncConsent, chosen: Mapping[str, EntryChange] | None
     ) -> Flow[tuple[ChangePlan, _Comparison]]:
         here, there = self._sides(fingerprints)
         comparison = yield from self._compare(base, here, there)
@@ -298,6 +302,9 @@ class Syncer:
         times = (
             ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
         )
+        if chosen is not None:
+            found = apply_choices(found, chosen)
+            consent = SyncConsent(deletions=sum(change.action.deletes for change in found))
         changes = detect_renames(resolve_conflicts(found, consent, *times))
         overwritten = [each.name for each in changes if each.action.changes_remote and each.there.revision is not None]
         foreign = yield from there.find_foreign(overwritten, self.pairing.identity)
@@ -307,7 +314,7 @@ class Syncer:
         for side in (here, there):
             for deletes in (False, True):
                 changes = yield from _hold_forbidden(changes, side, is_push=side is there, deletes=deletes)
-        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins), comparison
+        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins, {*known}), comparison
 
     def _find_equal_since(
         self, comparison: _Comparison, here: SyncSide, there: SyncSide

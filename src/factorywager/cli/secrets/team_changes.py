@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 
 # These write to the shared service unless the user's own store has their entries in the project's.
 _SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
+# With these, the user chooses a value in place of the one that `run` has used.
+_SETTERS: Final = ("set", "edit")
 
 
 class TeamCopyUpdater:
@@ -121,6 +123,8 @@ class TeamCopyUpdater:
             wipe_entries(old)
             wipe_entries(new)
         session.run(copies.record_copies(same))
+        if session.command in _SETTERS and not (in_team or session.dry_run):
+            session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         for pair in stale:
             if (other_store.name, refs[pair][1]) not in reported:
                 session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
@@ -136,10 +140,15 @@ class TeamCopyUpdater:
             use = "" if is_undo else ", so `fw run` will still use it"
             return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
-        if in_team and self._session.run(copies.is_outdated(pair)):
+        changed = self._session.run(copies.find_changes([pair]))[pair]
+        if in_team and changed == "team":
             use = ""
+        is_ahead = changed == "team" if in_team else changed == "own" or self._session.command in _SETTERS
         command = copies.format_copy_command(
-            pair, to_team=not in_team, is_protected=self._session.run(copies.is_protected(pair))
+            pair,
+            to_team=not in_team,
+            is_protected=self._session.run(copies.is_protected(pair)),
+            force=not (is_ahead or self._session.dry_run),
         )
         which = "the old" if self._session.dry_run else "a different"
         return f"{has} {which} value of {pair.name}{use}; to replace it, run {command}{commit}"

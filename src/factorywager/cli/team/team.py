@@ -35,7 +35,7 @@ class TeamOperations:
     """
 
     def __init__(self, operations: Operations) -> None:
-        self._operations = operations
+        self.operations = operations
 
     def key(self) -> Flow[str | None]:
         """This user's public key; see `TeamAdmin.key`."""
@@ -92,10 +92,10 @@ class TeamOperations:
         value: Secret = yield from self._administer(
             Verb.GET_VERSION, lambda admin, terms: admin.read_value_by_member(ref, name, terms)
         )
-        yield from self._operations.set(ref, value, Options(value.expires))
+        yield from self.operations.set(ref, value, Options(value.expires))
 
     def _administer(self, verb: Verb, action: Callable[[TeamAdmin, Terms], Flow[T]]) -> Flow[T]:
         def administer(store: Store, terms: Terms) -> Flow[T]:
             return action(cast("TeamStore", store).admin, terms)
 
-        return self._operations.administer(verb, administer)
+        return self.operations.administer(verb, administer)

@@ -14,7 +14,7 @@ from ....cli.options import flag, option
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import ArgumentValueError, CanceledError, CorruptError
+from ....errors import ArgumentValueError, CorruptError
 from ....flow import Deadline
 from ....model.plurals import format_count
 from ....model.stored_format import StoredFormat
@@ -25,6 +25,7 @@ from .common import (
     SyncOptions,
     build_plan_document,
     build_plan_table,
+    confirm_changes,
     describe_change,
     describe_other_profiles,
     list_notes,
@@ -49,17 +50,15 @@ class Options(SyncOptions):
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
     seal, consent = (None, options.consent) if options.plan is None else _read_saved_plan(options.plan, options.timeout)
+    asks = session.at_terminal and not options.yes and seal is None
 
     def agree(plan: ChangePlan) -> None:
         for line in list_notes(plan):
             session.output.note(line)
         changes = [change for change in plan.changes if change.will_apply]
-        if not changes or options.yes or seal is not None or not session.at_terminal:
-            return
-        for change in changes:
-            session.output.note(f"{describe_change(plan, change)}: {plan.label(change.name)}")
-        if not session.prompts.confirm(f"Apply {format_count(len(changes), 'change')}?"):
-            raise CanceledError("canceled; nothing was changed")
+        if changes and asks:
+            lines = [(describe_change(plan, change), plan.label(change.name)) for change in changes]
+            confirm_changes(session, lines, f"Apply {format_count(len(changes), 'change')}?")
 
     with open_sync(session, options.pairing) as syncs:
         if options.dry_run:
@@ -78,7 +77,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         first = next(iter(outcome.failed.values()), None)
         return Result(
             lambda: document,
-            table=build_plan_table(outcome.plan, outcome.failed),
+            table=build_plan_table(outcome.plan, outcome.failed, shown=done if asks else ()),
             note=(
                 f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
                 *describe_other_profiles(session, syncs.pairing),

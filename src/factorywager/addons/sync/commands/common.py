@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, cast
 
 from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
+from ....cli.output import write_stderr
 from ....cli.project import current
 from ....cli.results import Table
-from ....errors import ArgumentValueError, FactoryWagerError
+from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
+from ....model.ref import escape_text
 from ....project.team_copies import TeamCopies
 from ....project.trust import Trust
 from ..execution import ChangePlan
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from typing import Literal
 
     from ....cli.session import Session
+    from ....project.manifest.compiled import Manifest
     from .documents import SyncAllowed, SyncPlanned
 
 
@@ -86,8 +89,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
                 hint="set a different `store` or `service` for this remote",
             )
         manifest = current.project(session).manifest
-        labels = {each.entry: name for name, each in manifest.declarations.items() if each.foreign_entry is None}
-        project = ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
+        project = list_project_names(manifest)
         is_team = remote.store == "team" and manifest.reads_team
         copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
         syncs = Syncer(session.operations, other, remote, int(time.time()), project, copies)
@@ -99,13 +101,37 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
         other.close()
 
 
-def build_plan_table(plan: ChangePlan, failed: Mapping[str, FactoryWagerError]) -> Table | None:
-    """The changes of a plan, planned or made, without the entries that are in sync."""
+def list_project_names(manifest: Manifest) -> ProjectNames:
+    """The names that a manifest declares, for matching the spellings of two stores."""
+    labels = {each.entry: name for name, each in manifest.declarations.items() if each.foreign_entry is None}
+    return ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
+
+
+def confirm_changes(session: Session, changes: Sequence[tuple[str, str]], question: str) -> None:
+    """List changes, each an action and a name, and ask whether to make them.
+
+    Raises:
+        CanceledError: the answer was not yes.
+    """
+    width = max(len(action) for action, _ in changes)
+    for action, name in changes:  # a part of the question, so `--quiet` does not hide it
+        write_stderr(escape_text(f"  {action:{width}}  {name}"))
+    if not session.prompts.confirm(question):
+        raise CanceledError("canceled; nothing was changed")
+
+
+def build_plan_table(
+    plan: ChangePlan, failed: Mapping[str, FactoryWagerError], shown: Collection[str] = ()
+) -> Table | None:
+    """The changes of a plan, planned or made, without the entries that are in sync or that were already ``shown``."""
     rows = [
         (plan.label(change.name), describe_change(plan, change), _explain_skip(change, failed) or "-")
         for change in _visible_changes(plan)
+        if change.name not in shown
     ]
-    return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows) if rows else None
+    if any(reason != "-" for _, _, reason in rows):
+        return Table(("NAME", "CHANGE", "SKIPPED BECAUSE"), rows)
+    return Table(("NAME", "CHANGE"), [row[:2] for row in rows]) if rows else None
 
 
 def describe_change(plan: ChangePlan, change: EntryChange) -> str:

@@ -1,10 +1,11 @@
-"""The documents of the `sync` commands."""
+"""The documents of the `sync` commands, `team push` and `team pull`."""
 
 from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
 from ....cli.schemas import DryRun, Moment, Schema
+from ..one_way import Verdict
 
 
 class SyncChange(TypedDict):
@@ -67,4 +68,23 @@ class SyncUndone(TypedDict):
     begun: Annotated[Moment, Schema(description="start time of the sync that was undone")]
     restored: Annotated[list[str], Schema(description="secrets restored to their previous value")]
     left: Annotated[list[str], Schema(description="secrets skipped because they changed after the sync")]
+    dry_run: DryRun
+
+
+class TransferredSecret(TypedDict):
+    name: str
+    service: Annotated[str, Schema(description="the service in your store")]
+    result: Annotated[
+        Verdict, Schema(description="add, update, overwrite or delete for a change; otherwise why there is none")
+    ]
+    skipped: Annotated[str | None, Schema(description="why the secret was skipped, and what to do")]
+    done: Annotated[bool, Schema(description="whether a change was written")]
+
+
+class TeamTransferred(TypedDict):
+    """The result of a push or pull, without values."""
+
+    path: Annotated[str, Schema(description="the team file")]
+    store: Annotated[str, Schema(description="your store")]
+    secrets: list[TransferredSecret]
     dry_run: DryRun

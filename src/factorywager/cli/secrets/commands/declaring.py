@@ -82,6 +82,6 @@ def advise_sharing(session: Session, pending: PendingDeclaration) -> list[str]:
     if pending.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
         return []
     return [
-        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw secret copy "
-        f"{pending.variable}{session.profile_option}{session.store_option} --to-store team` and commit both files."
+        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw team push "
+        f"{pending.variable}{session.profile_option}{session.store_option}` and commit both files."
     ]

@@ -1,7 +1,7 @@
 """Resolve a conflict in the team file by keeping one member's value.
 
 A secret with conflicting values cannot be read until the conflict is resolved. You can also resolve it by storing a
-new value with `fw set`.
+new value with `fw set --store team`.
 """
 
 from __future__ import annotations
@@ -9,8 +9,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....model.ref import format_ref_arguments
+from ....stores.team.file import STORE
 from ...options import DryRunOptions, argument
 from ...results import Result
+from ...secrets.naming import list_candidates
 from ...session import Session
 from .. import current
 
@@ -24,11 +26,14 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[Stored]:
-    ref, team = session.ref_to_write(options.name), current.team(session)
-    exposed = session.run(team.status()).exposed
+    team = current.team(session)
+    exact, status = session.ref_to_write(options.name), session.run(team.status())
+    conflicts = {ref for ref, _ in status.conflicts}
+    candidates = list_candidates(session.switch_store(STORE, team.operations), options.name, reading=False)
+    ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
     session.run(team.choose(ref, options.member))
     notes = [f"{options.tense('kept', 'keep')} {options.member}'s value of {ref}"]
-    if ref in exposed:
+    if ref in status.exposed:
         notes.append(
             "a removed member may know this value; replace it with `fw rotate --store team "
             f"{format_ref_arguments(ref)} --leaked`"

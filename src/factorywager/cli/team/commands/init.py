@@ -3,7 +3,7 @@
 The file is `factorywager.team` in the current directory. If the directory has a manifest, it is updated so that
 `fw run`, `fw check` and `fw setup` read the team file. Commit both files.
 
-Use `fw team add` to give others access, and `--store team` to read and write the shared secrets.
+Use `fw team push` to copy your secrets to the file, and `fw team add` to give others access.
 """
 
 from __future__ import annotations
@@ -57,4 +57,4 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
     else:
         yield f"{options.tense('updated', 'update')} {changed} to use the team file"
         if not options.dry_run:
-            yield "run `fw allow`, then `fw store sync`, to copy the project's secrets to the team file"
+            yield "to share the project's secrets, run `fw team push`"

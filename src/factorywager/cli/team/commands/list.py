@@ -1,18 +1,26 @@
 """List the team's members and the secrets that need attention.
 
 A secret needs attention if a removed member could read it, or if two members changed it on different branches.
+A terminal shows the public keys abbreviated; `--json` has them in full.
 """
 
 from __future__ import annotations
 
+import os
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ...options import CommonOptions
+from ...output import STDOUT
+from ...project.current import team_manifest
 from ...results import Result, Table
+from ...secrets.labels import label_secret
+from ...secrets.naming import list_declarations
 from ...session import Session
 from .. import current
 
 if TYPE_CHECKING:
+    from ....model import Ref
     from ....stores.team.admin import TeamStatus
     from .documents import TeamShown
 
@@ -28,15 +36,39 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
 def make_team_result(session: Session, note: str | None = None) -> Result[TeamShown]:
     """The team as it is now."""
     team = session.run(current.team(session).status())
-    rows = [("member", line.names[0], line.at[:10], key) for line in team.members for key in line.publics]
+    rows = [("member", line.names[0], line.at[:10], _shorten_key(key)) for line in team.members for key in line.publics]
     rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
-    rows += [("to rotate", str(ref), "-", "a removed member may know this value") for ref in team.exposed]
-    rows += [("conflict", str(ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts]
+    rows += [
+        ("to rotate", _label_secret(session, ref), "-", "a removed member may know this value") for ref in team.exposed
+    ]
+    rows += [
+        ("conflict", _label_secret(session, ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts
+    ]
     rows += [("damaged", each, "-", "run `fw team repair` to restore it from git") for each in team.damaged]
     notes = [] if note is None else [note]
     if team.exposed:
-        notes.append('replace each secret marked "to rotate" with `fw rotate --store team NAME --leaked`')
-    return Result(lambda: _document(session, team), table=Table(("STATE", "NAME", "SINCE", "DETAIL"), rows), note=notes)
+        notes.append(_advise_rotation(session, team.exposed))
+    if team.conflicts:
+        notes.append("resolve each conflict with `fw team resolve NAME MEMBER`")
+    table = Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, spare=("SINCE",))
+    return Result(lambda: _document(session, team), table=table, note=notes)
+
+
+def _advise_rotation(session: Session, refs: Sequence[Ref]) -> str:
+    """For the project's variables, `rotate` finds the team file itself, and also updates the user's copy."""
+    is_declared = team_manifest(session) is not None and all(list_declarations(session, ref) for ref in refs)
+    command = f"`fw rotate {'' if is_declared else '--store team '}NAME --leaked`"
+    has_profiles = is_declared and any(ref.service != session.service for ref in refs)
+    return f'replace each secret marked "to rotate" with {command}{"; add --profile if needed" if has_profiles else ""}'
+
+
+def _label_secret(session: Session, ref: Ref) -> str:
+    return str(ref) if team_manifest(session) is None else label_secret(session, ref)
+
+
+def _shorten_key(key: str) -> str:
+    """Abbreviate a public key at a terminal, where a whole one does not fit in a row."""
+    return f"{key[:16]}...{key[-12:]}" if os.isatty(STDOUT) else key
 
 
 def _document(session: Session, team: TeamStatus) -> TeamShown:

@@ -1,0 +1,30 @@
+"""Share your new and changed secrets with the team.
+
+Copies the project's secrets from your store to `factorywager.team`. Commit that file afterwards. Without NAME, it
+pushes every declared secret that you added or changed. A value that a teammate has changed is kept and reported,
+unless you pass its name with `--force`.
+
+It lists the changes and asks for confirmation. In a script, pass the names, or run `fw allow` once and add `--yes`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....cli.options import flag
+from ....cli.results import Result
+from ....cli.session import Session
+from ..one_way import Transfer
+from .team_transfer import TransferOptions, transfer_secrets
+
+if TYPE_CHECKING:
+    from .documents import TeamTransferred
+
+
+class Options(TransferOptions):
+    force: bool = flag("--force", help="overwrite the team's value even if a teammate changed it (requires NAME)")
+    prune: bool = flag("--prune", help="delete the team's value if you deleted yours (requires NAME)")
+
+
+def run(session: Session, options: Options) -> Result[TeamTransferred]:
+    return transfer_secrets(session, options, Transfer(True, bool(options.names), options.force, options.prune))

@@ -1,0 +1,207 @@
+"""The shared body of `fw team push` and `fw team pull`: check the project, confirm the plan, apply it, and report."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name, remaining
+from ....cli.project import current
+from ....cli.results import Result, Table
+from ....cli.statuses import EXIT_NEEDS_ATTENTION
+from ....errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
+from ....model.plurals import format_count
+from ....model.ref import describe_store, entry_name
+from ....project.team_file import MANUAL_SETUP_HINT
+from ....project.trust import Trust
+from ....stores.team import storage
+from ....stores.team.file import FILE, STORE
+from ..one_way import Transfer
+from ..syncer import Syncer
+from .common import confirm_changes
+from .team_plan import PlannedSecret, TeamPlanner
+
+if TYPE_CHECKING:
+    from ....cli.session import Session
+    from .documents import TeamTransferred
+
+
+class TransferOptions(ProjectOptions, DryRunOptions):
+    names: tuple[str, ...] = remaining("NAME", "secrets to copy (default: all that the manifest declares)")
+    yes: bool = flag("--yes", "-y", help="do not ask for confirmation")
+
+
+def transfer_secrets(session: Session, options: TransferOptions, transfer: Transfer) -> Result[TeamTransferred]:
+    """Copy the project's secrets to or from the team file."""
+    _check_request(session, options, transfer)
+    session.purpose = f"team {transfer.verb}"
+    target = FILE if transfer.is_push else describe_store(session.store)
+    with ExitStack() as resources:
+        planner = TeamPlanner(session, transfer, resources)
+        secrets = planner.plan_secrets(options.names)
+        writes = [each for each in secrets if transfer.choose_action(each.verdict)]
+        asks = bool(writes) and session.at_terminal and not (options.yes or options.dry_run)
+        if asks:
+            _confirm_plan(session, transfer, writes)
+        elif writes and not (options.names or options.dry_run):
+            _check_unattended(session, transfer, writes, yes=options.yes)
+        problems: dict[str, str] = {}
+        failures: list[FactoryWagerError] = []
+        for syncer in planner.syncers:
+            own = [each for each in writes if each.syncer is syncer]
+            try:
+                failures += _apply_service(session, transfer, syncer, own, problems)
+            except FactoryWagerError as error:  # the report must still list what was written
+                failures.append(error)
+                problems |= {each.pair.name: error.message for each in own}
+    secrets = [each._replace(reason=problems.get(each.pair.name, each.reason)) for each in secrets]
+    done = [each for each in writes if each.pair.name not in problems]
+    skipped = [each for each in secrets if each.reason is not None]
+    for each in skipped:
+        session.output.warning(f"skipped {each.pair.name}: {each.reason}")
+    is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous") for each in skipped)
+    rows = [(each.pair.name, each.verdict) for each in done]
+    notes = [*_summarize(session, transfer, len(done), target, planner.undeclared, skips=bool(skipped))]
+    return Result(
+        lambda: _build_document(session, secrets),
+        table=Table(("NAME", "CHANGE"), rows) if rows and not asks else None,
+        note=notes,
+        status=EXIT_NEEDS_ATTENTION if problems or is_undecided or (skipped and transfer.is_named) else 0,
+        failure=next(iter(failures), None),
+    )
+
+
+def _check_request(session: Session, options: TransferOptions, transfer: Transfer) -> None:
+    verb = transfer.verb
+    if (transfer.force or transfer.prune) and not options.names:
+        option = "--force" if transfer.force else "--prune"
+        raise ArgumentValueError(
+            f"{option} requires the names of the secrets", hint=f"run `fw team {verb} NAME {option}`"
+        )
+    for name in options.names:
+        parse_new_name(name)
+    if options.service is not None:
+        raise ArgumentValueError(
+            f"`fw team {verb}` works on the project's secrets, so it does not take --service",
+            hint="to select a profile, use --profile",
+        )
+    if session.settings.store.partition("://")[0] == STORE:
+        raise ArgumentValueError(
+            "the selected store is the team file itself",
+            hint="omit --store and unset FACTORYWAGER_STORE, or select your own store",
+        )
+    project = current.project(session)
+    if not os.path.lexists(storage.find("")):
+        raise NotFoundError(f"this project has no {FILE}", hint="run `fw team init YOUR_NAME` to create it")
+    if not project.manifest.reads_team:
+        raise ArgumentValueError(f"the manifest does not use {FILE}", hint=MANUAL_SETUP_HINT)
+
+
+def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
+    """Ask the user. The manifest may not be trusted, so show the service and any entry that has a different name."""
+    services = ", ".join(dict.fromkeys(each.pair.own.service for each in writes))
+    route = f"from {services} to {FILE}" if transfer.is_push else f"from {FILE} to {services}"
+    rows = [
+        (verdict, name if entry_name(name) == entry_name(own.name) else f"{name} (stored as {own.name})")
+        for verdict, (name, own, _) in ((each.verdict, each.pair) for each in writes)
+    ]
+    confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')} {route}?")
+
+
+def _check_unattended(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret], *, yes: bool) -> None:
+    """Check a plan that the user has neither seen nor listed, so that the manifest alone has chosen its secrets."""
+    if transfer.is_push and not yes:
+        raise ArgumentValueError(
+            f"this would push {', '.join(each.pair.name for each in writes)} to {FILE}",
+            hint="pass the names, or add --yes to confirm",
+        )
+    try:
+        Trust().require(current.project(session), f"secrets are {transfer.verb}ed only by name or after confirmation")
+    except AccessDeniedError as error:  # each profile is trusted separately
+        error.hint = (error.hint or "").replace("`fw allow`", f"`fw allow{session.profile_option}`")
+        raise
+
+
+def _apply_service(
+    session: Session, transfer: Transfer, syncer: Syncer, writes: Sequence[PlannedSecret], problems: dict[str, str]
+) -> list[FactoryWagerError]:
+    """Write one service's changes. Add the reason for each that was not made to ``problems``; return the errors.
+
+    It also runs without changes, to record which secrets are in sync.
+    """
+    chosen = {
+        each.change.name: each.change._replace(action=action)
+        for each in writes
+        if (action := transfer.choose_action(each.verdict))
+    }
+    if session.dry_run:
+        plan = session.run(syncer.plan(chosen=chosen))
+        failed = session.run(syncer.check_writable(plan))
+        done, failure = [each for each in plan.changes if each.will_apply and each.name not in failed], None
+    else:
+        outcome = session.run(syncer.apply(chosen=chosen))
+        plan, done, failed, failure = outcome.plan, [*outcome.done], {**outcome.failed}, outcome.failure
+    reasons = {each.name: each.held for each in plan.changes} | {name: error.message for name, error in failed.items()}
+    written = {each.name for each in done}
+    for each in writes:
+        if each.change.name not in written:
+            problems[each.pair.name] = reasons.get(each.change.name) or "it was not written; run the command again"
+    return [*([failure] if failure else []), *failed.values()]
+
+
+def _summarize(
+    session: Session, transfer: Transfer, count: int, target: str, undeclared: Sequence[str], *, skips: bool
+) -> Iterator[str]:
+    verb = transfer.verb
+    if not count:
+        yield f"Nothing {'would be' if session.dry_run else 'was'} {verb}ed." if skips else f"Nothing to {verb}."
+    elif session.dry_run:
+        yield f"Would {verb} {format_count(count, 'change')} to {target}."
+    else:
+        yield f"{verb.capitalize()}ed {format_count(count, 'change')} to {target}."
+        if transfer.is_push:
+            yield f"Commit {FILE} and any change to the manifest, then run `git push`."
+    if undeclared:
+        yield f"Not declared in the manifest: {', '.join(undeclared)}. To {verb} one, pass its name."
+    if not transfer.is_named and (others := _list_other_places(session, is_push=transfer.is_push)):
+        yield f"To {verb} the project's other secrets, run this command {' or '.join(others)}."
+
+
+def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
+    """Describe the profiles and apps with secrets that only the source store has, and that were not covered."""
+    project, inventory = current.project(session), current.find_inventory(session)
+    stored = {
+        (place.operations.name, place.ref.service, place.variable): place.resolver.project
+        for place in (inventory.places if inventory else ())
+        if place.ref and place.operations and place.ref.service not in project.manifest.services
+    }
+    source, target = (session.store, STORE) if is_push else (STORE, session.store)
+    places = [each for (store, *entry), each in stored.items() if store == source and (target, *entry) not in stored]
+    return sorted(
+        {
+            f"with --profile {each.manifest.profiles[-1]}"
+            if each.directory == project.directory
+            else f"in {os.path.relpath(each.directory)}"
+            for each in places
+        }
+    )
+
+
+def _build_document(session: Session, secrets: Sequence[PlannedSecret]) -> TeamTransferred:
+    return {
+        "path": storage.find(""),
+        "store": session.store,
+        "secrets": [
+            {
+                "name": each.pair.name,
+                "service": each.pair.own.service,
+                "result": each.verdict,
+                "skipped": each.reason,
+                "done": each.verdict != "unchanged" and each.reason is None and not session.dry_run,
+            }
+            for each in secrets
+        ],
+        "dry_run": session.dry_run,
+    }

@@ -1,0 +1,80 @@
+"""Decide what `fw team push` or `fw team pull` does with one secret, from the three-way merge. No I/O."""
+
+from __future__ import annotations
+
+from typing import Literal, NamedTuple, TypeAlias
+
+from .merging import EntryChange, SyncAction
+from .side import ABSENT, ProtectedState
+
+Verdict: TypeAlias = Literal[
+    "add",
+    "update",
+    "overwrite",  # a change on the target is discarded
+    "delete",
+    "unchanged",
+    "missing",  # only the target has ever had it
+    "deleted",  # from the source, and deleting was not requested
+    "behind",  # only the target has changed it, or has deleted it
+    "conflict",
+    "protected",
+    "unreadable",
+    "ambiguous",  # stored under more than one name
+]
+
+
+class Transfer(NamedTuple):
+    """The direction in which secrets are copied, and what the user allows.
+
+    Attributes:
+        is_named: whether the user listed the secrets.
+        force: discard the target's changes.
+        prune: delete from the target what was deleted from the source.
+    """
+
+    is_push: bool
+    is_named: bool = False
+    force: bool = False
+    prune: bool = False
+
+    @property
+    def verb(self) -> str:
+        """The name of the command."""
+        return "push" if self.is_push else "pull"
+
+    def judge_change(self, change: EntryChange, *, is_override: bool = False) -> Verdict:
+        """Return what happens to an entry.
+
+        Args:
+            is_override: whether the user's value was set to replace the one that the team still has.
+        """
+        if change.here.unreadable or change.there.unreadable:
+            return "protected" if isinstance(change.here, ProtectedState) else "unreadable"
+        if change.action is SyncAction.NONE:
+            return "unchanged"
+        source, target = (change.here, change.there) if self.is_push else (change.there, change.here)
+        action = SyncAction.PUSH if is_override and change.action is SyncAction.CONFLICT else change.action
+        is_conflict = action is SyncAction.CONFLICT
+        is_ahead = not is_conflict and action.changes_remote == self.is_push
+        if source == ABSENT:
+            return self._judge_deletion(is_conflict=is_conflict, is_ahead=is_ahead)
+        if target == ABSENT and (is_ahead or self.force or (self.is_named and not self.is_push)):
+            return "add"  # pulling a secret by name restores it
+        if is_ahead or self.force:
+            return "update" if is_ahead else "overwrite"
+        return "conflict" if is_conflict else "behind"
+
+    def choose_action(self, verdict: Verdict) -> SyncAction | None:
+        """Return the write that a verdict needs, if any."""
+        if verdict == "delete":
+            return SyncAction.DELETE_THERE if self.is_push else SyncAction.DELETE_HERE
+        if verdict in ("add", "update", "overwrite"):
+            return SyncAction.PUSH if self.is_push else SyncAction.PULL
+        return None
+
+    def _judge_deletion(self, *, is_conflict: bool, is_ahead: bool) -> Verdict:
+        if is_conflict:
+            return "delete" if self.prune and self.force else "conflict"
+        if is_ahead:
+            return "delete" if self.prune else "deleted"
+        return "missing"

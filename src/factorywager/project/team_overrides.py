@@ -1,0 +1,42 @@
+"""Records of the team's value that a user meant to replace by setting their own.
+
+A member who never had a copy of a secret has no common state with the team file, so `fw team push` could not tell
+their change from a conflict. A record holds the date that the team's entry had at that moment, and nothing about a
+value. It is a cache: without it, the push reports a conflict.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from datetime import datetime
+from hashlib import blake2b
+
+from ..errors import StoreError
+from ..model import Ref
+from ..model.home import records_home
+from ..system.files.private import create_private, discard, make_directory
+
+
+def record_override(store: str, own: Ref, team_modified: datetime) -> None:
+    """Record that the user set an entry while the team's entry had this date."""
+    with suppress(StoreError, OSError):
+        path = _locate_record(store, own)
+        for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
+            make_directory(directory)
+        discard(path)
+        create_private(path, team_modified.isoformat().encode())
+
+
+def is_override(store: str, own: Ref, team_modified: datetime) -> bool:
+    """Whether the team's entry is still the one that it had when the user set theirs."""
+    try:
+        with open(_locate_record(store, own), "rb") as file:
+            return file.read() == team_modified.isoformat().encode()
+    except OSError:
+        return False
+
+
+def _locate_record(store: str, own: Ref) -> str:
+    name = blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest()
+    return records_home("team-copies", f"{name}.override")

@@ -1,0 +1,96 @@
+"""`agent rule remove` removes one rule or host, and leaves the rest of the manifest as it is."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+_MANIFEST = """\
+[project]
+name = "p"
+
+[agents]
+hosts = ["pypi.org", "Example.org"]  # for builds
+
+[secrets.ONE]
+requests = ["api.example.com"]
+
+[secrets.TWO]
+requests = [
+  # reading
+  "get a.example.com",
+  "POST b.example.com/v1",
+]
+
+[secrets.NONE]
+"""
+
+
+@pytest.fixture
+def project(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    return command
+
+
+def _read_manifest(project: CommandLine) -> str:
+    return (project.directory / "factorywager.toml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "removed"),
+    [
+        (("ONE",), '"api.example.com"'),
+        (("TWO", "GET a.example.com"), '  "get a.example.com",\n'),
+        (("--host", "example.org"), ', "Example.org"'),
+    ],
+)
+def test_only_the_rule_is_removed(project: CommandLine, arguments: tuple[str, ...], removed: str) -> None:
+    project("allow")
+    planned = json.loads(project("agent", "rule", "remove", *arguments, "--dry-run", "--json").out)
+    assert (planned["removed"], _read_manifest(project)) == (False, _MANIFEST)
+    done = json.loads(project("agent", "rule", "remove", *arguments, "--json").out)
+    assert (done["removed"], done["allowed"]) == (True, True)
+    assert _read_manifest(project) == _MANIFEST.replace(removed, "")
+    assert not json.loads(project("allow", "--json").out)["changed"]
+    assert project("agent", "rule", "remove", *arguments).status == 3
+
+
+def test_an_untrusted_project_stays_untrusted(project: CommandLine) -> None:
+    assert "Removed the rule api.example.com for ONE" in project("agent", "rule", "remove", "ONE").err
+    assert json.loads(project("allow", "--json").out)["changed"]
+
+
+def test_an_override_stays_empty_so_the_shared_rules_do_not_return(project: CommandLine) -> None:
+    local = project.directory / "factorywager.local.toml"
+    local.write_text('[secrets.ONE]\nrequests = ["local.example.com"]\n')
+    assert project("agent", "rule", "remove", "ONE").status == 0
+    assert (local.read_text(), _read_manifest(project)) == ("[secrets.ONE]\nrequests = []\n", _MANIFEST)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "status", "message"),
+    [
+        ((), 2, "missing argument NAME"),
+        (("ONE", "--host", "pypi.org"), 2, "cannot be used with NAME"),
+        (("TWO",), 2, "`POST b.example.com/v1`"),
+        (("ONE", "other.example.com"), 3, "has no rule other.example.com"),
+        (("NONE",), 3, "has no rules"),
+    ],
+)
+def test_an_unclear_request_changes_nothing(
+    project: CommandLine, arguments: tuple[str, ...], status: int, message: str
+) -> None:
+    done = project("agent", "rule", "remove", *arguments)
+    assert (done.status, _read_manifest(project)) == (status, _MANIFEST)
+    assert message in done.err
+
+
+def test_an_agent_cannot_remove_a_rule(project: CommandLine) -> None:
+    done = project.shell("FACTORYWAGER_BROKER_ENV= fw agent rule remove ONE")
+    assert (done.status, _read_manifest(project)) == (4, _MANIFEST)
+    assert "is disabled" in done.err

@@ -1,0 +1,296 @@
+"""`team push` and `team pull`, as two members use them with a git repository."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from factorywager.stores.vault.store import VaultStore
+from harness import protection
+from harness.command_line import CommandLine, Done
+from harness.terminal import Terminal, at_terminal
+
+pytestmark = pytest.mark.long
+
+OLD = "old-Rk3vQ9xLm2Rt7YwB"
+NEEDS_ATTENTION = 22
+
+
+class Member:
+    """A person with a clone and a store of their own."""
+
+    def __init__(self, command: CommandLine, clone: Path, env: dict[str, str]) -> None:
+        self.command, self.clone, self.env = command, clone, env
+
+    def __call__(self, line: str, stdin: str = "", status: int = 0) -> Done:
+        variables = " ".join(f"{name}={shlex.quote(value)}" for name, value in self.env.items())
+        done = self.command.shell(f"cd {self.clone} && printf %s {shlex.quote(stdin)} | {variables} fw {line}")
+        assert done.status == status, done.err
+        return done
+
+    def git(self, line: str) -> None:
+        identity = ("-c", "user.name=Made Up", "-c", "user.email=made-up@example.com")
+        subprocess.run(["git", *identity, *line.split()], cwd=self.clone, check=True, capture_output=True, timeout=60)
+
+    def receive(self, other: Member) -> None:
+        """Commit on both sides, and merge the other's work through the remote."""
+        for each in (other, self):
+            each.git("commit --all --allow-empty --message change")
+        other.git("push origin HEAD")
+        self.git("pull --no-rebase --no-edit origin HEAD")
+
+    def read(self, store: str, name: str = "API_TOKEN") -> str:
+        return self(f"get {name} --store {store}").out.decode().strip()
+
+    def transfer(self, line: str, status: int = 0) -> dict[str, str]:
+        """Run `fw team LINE`, and return the results other than "unchanged"."""
+        secrets = json.loads(self(f"team {line} --yes --json", status=status).out)["secrets"]
+        return {each["name"]: each["result"] for each in secrets if each["result"] != "unchanged"}
+
+    def follow(self, output: str, number: int = 0) -> None:
+        self(re.findall(r"`fw ([^`]+)`", output)[number])
+
+    def append(self, text: str, name: str = "factorywager.toml") -> None:
+        with (self.clone / name).open("a") as file:
+            file.write(text)
+
+
+@pytest.fixture
+def alice(command: CommandLine) -> Member:
+    """She has imported two secrets, and made a team."""
+    alice = Member(command, command.directory, {})
+    alice.git("init")
+    alice.append(f"API_TOKEN={OLD}\nDB_PASSWORD=db-{OLD}\n", ".env")
+    for line in ("import", "team init alice", "allow"):
+        alice(line)
+    return alice
+
+
+@pytest.fixture
+def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
+    """He has cloned her secrets, and has no copies of his own."""
+    home = tmp_path_factory.mktemp("bob")
+    folders = {"HOME": "", "FACTORYWAGER_HOME": "fw", "XDG_STATE_HOME": "state", "XDG_CONFIG_HOME": "config"}
+    bob = Member(alice.command, home, {name: str(home / folder) for name, folder in folders.items()})
+    alice("team push --yes")
+    alice(f"team add bob {bob('team key').out.decode().strip()}")
+    alice.git("add factorywager.toml factorywager.team .gitattributes")
+    alice.git("commit --message share")
+    for line in (f"clone --bare . {home}/shop.git", f"remote add origin {home}/shop.git"):
+        alice.git(line)
+    bob.git("clone shop.git")
+    bob.clone = home / "shop"
+    bob("allow")
+    return bob
+
+
+def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
+    bob("set API_TOKEN", "from-bob")
+    assert "`fw team push API_TOKEN`" in bob("run -- true").err
+    assert bob.transfer("pull") == {"API_TOKEN": "behind", "DB_PASSWORD": "add"}
+    assert "Commit factorywager.team" in bob("team push --yes").err
+    alice("set DB_PASSWORD", "from-alice")
+    alice.receive(bob)
+    assert alice.transfer("push") == {"API_TOKEN": "behind", "DB_PASSWORD": "update"}
+    assert (alice.read("vault"), alice.read("team")) == (OLD, "from-bob")
+    assert alice.transfer("pull") == {"API_TOKEN": "update"}
+    assert alice.read("vault") == "from-bob"
+    assert alice("run -- true").err == ""
+    assert "already in sync" in alice("sync plan").err
+
+
+@pytest.mark.parametrize(("has_copy", "choice", "kept"), [(True, 0, "from-bob"), (False, 1, "from-alice")])
+def test_a_conflict_changes_nothing_until_it_is_decided(
+    alice: Member, bob: Member, has_copy: bool, choice: int, kept: str
+) -> None:
+    if has_copy:
+        bob("team pull")
+    bob("set API_TOKEN", "from-bob")
+    alice.follow(alice("set API_TOKEN", "from-alice").err)
+    bob.receive(alice)
+    for verb in ("pull", "push"):
+        output = bob(f"team {verb} API_TOKEN --yes", status=NEEDS_ATTENTION).err
+    assert (bob.read("vault"), bob.read("team")) == ("from-bob", "from-alice")
+    bob.follow(output, choice)
+    assert (bob.read("vault"), bob.read("team")) == (kept, kept)
+
+
+def test_a_merge_conflict_is_resolved_by_variable_name(alice: Member, bob: Member) -> None:
+    for member, value in ((alice, "from-alice"), (bob, "from-bob")):
+        member.follow(member("set API_TOKEN", value).err)
+    bob.receive(alice)
+    assert bob.transfer("push", NEEDS_ATTENTION) == {"API_TOKEN": "unreadable"}
+    assert re.search(rb"conflict +API_TOKEN", bob("team list").out)
+    bob("team resolve API_TOKEN alice")
+    assert bob.transfer("pull API_TOKEN") == {"API_TOKEN": "update"}
+    assert bob.read("vault") == "from-alice"
+
+
+def test_a_deletion_needs_a_name_and_prune_and_is_not_reverted(alice: Member, bob: Member) -> None:
+    bob("team pull")
+    alice("delete API_TOKEN --undeclare")
+    output = alice("team push").err
+    assert alice.read("team", "api-token") == OLD
+    alice("team push --prune", status=2)
+    alice.follow(output)
+    bob.receive(alice)
+    bob("allow")
+    assert bob.transfer("push") == {}
+    output = bob("team pull").err
+    assert bob.read("vault", "api-token") == OLD
+    bob.follow(output)
+    assert b"api-token" not in bob("list --all --json").out
+
+
+def test_pulling_by_name_restores_a_deleted_copy(alice: Member) -> None:
+    alice("team push --yes")
+    alice("delete API_TOKEN")
+    assert alice.transfer("pull") == {"API_TOKEN": "behind"}
+    assert alice.transfer("pull API_TOKEN") == {"API_TOKEN": "add"}
+    assert alice.transfer("pull") == {}
+
+
+def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
+    alice.append('[secrets.DB_PASSWORD]\nchain = ["store"]\n', "factorywager.local.toml")
+    alice("allow")
+    alice("set scratch", "mine")
+    assert "Not declared in the manifest: scratch" in alice("team push --yes").err
+    assert "is not shared" in alice("team push DB_PASSWORD", status=2).err
+    assert not re.search("db-password|scratch", (alice.clone / "factorywager.team").read_text())
+    assert alice.transfer("push scratch") == {"scratch": "add"}
+
+
+def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
+    alice.append("\n[profiles.staging]\n")
+    alice("allow")
+    alice("set API_TOKEN --profile staging", "staging-value")
+    assert "with --profile staging" in alice("team push --yes").err
+    assert "staging" not in (alice.clone / "factorywager.team").read_text()
+    alice.follow(alice("team push --profile staging --yes", status=4).err)
+    assert alice.transfer("push --profile staging") == {"API_TOKEN": "add"}
+    alice.follow(alice("set API_TOKEN --profile staging", "newer").err)
+    assert (alice.read("team"), alice.read("team --profile staging")) == (OLD, "newer")
+
+
+def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice: Member) -> None:
+    before = (alice.clone / "factorywager.team").read_bytes()
+    assert "would push API_TOKEN, DB_PASSWORD" in alice("team push", status=2).err
+    alice("deny")
+    assert "run `fw allow`" in alice("team push --yes", status=4).err
+    assert alice.transfer("push --dry-run") == {"API_TOKEN": "add", "DB_PASSWORD": "add"}
+    assert (alice.clone / "factorywager.team").read_bytes() == before
+    alice("team push API_TOKEN")
+    assert alice.transfer("push --dry-run") == {"DB_PASSWORD": "add"}
+
+
+def test_a_script_pulls_only_named_secrets_or_those_of_a_trusted_manifest(bob: Member) -> None:
+    bob("deny")
+    bob("team pull", status=4)
+    assert bob.transfer("pull API_TOKEN") == {"API_TOKEN": "add"}
+    assert bob.transfer("pull --dry-run") == {"DB_PASSWORD": "add"}
+
+
+def test_the_plan_shows_where_an_untrusted_manifest_takes_a_value_from(alice: Member) -> None:
+    alice("set root-password --service com.example.bank", "private")
+    (alice.clone / "factorywager.toml").write_text(
+        '[project]\nname = "shop"\nservice = "com.example.bank"\n[sources.team]\nkind = "team"\n'
+        '[secrets.LOG_LEVEL]\nname = "root-password"\nchain = ["store", "team"]\n'
+    )
+    terminal = at_terminal(alice.command, "team", "push")
+    terminal.expect("add  LOG_LEVEL (stored as root-password)\nPush 1 change from com.example.bank to")
+    terminal.type("\n")
+    assert terminal.end() != 0
+    assert "root-password" not in (alice.clone / "factorywager.team").read_text()
+
+
+def test_an_older_team_file_does_not_replace_a_pushed_value(alice: Member, bob: Member) -> None:
+    alice.follow(alice("set API_TOKEN", "only-here").err)
+    alice.git("checkout factorywager.team")
+    assert alice.transfer("pull", NEEDS_ATTENTION) == {"API_TOKEN": "conflict"}
+    assert alice.read("vault") == "only-here"
+
+
+def test_a_forced_pull_can_be_undone(alice: Member) -> None:
+    alice("team push --yes")
+    alice("set API_TOKEN", "mine")
+    assert alice.transfer("pull API_TOKEN --force") == {"API_TOKEN": "overwrite"}
+    assert alice.read("vault") == OLD
+    alice("store sync --undo")
+    assert alice.read("vault") == "mine"
+
+
+def test_the_manifest_s_remote_does_not_redirect_a_push(alice: Member) -> None:
+    file = alice.clone / "factorywager.toml"
+    file.write_text(file.read_text().replace('store = "team"', 'store = "vault"\nservice = "elsewhere"'))
+    alice("allow")
+    alice("team push --yes")
+    assert alice.read("team") == OLD
+    assert alice("list --service elsewhere").out == b""
+
+
+def test_an_agent_cannot_push(alice: Member) -> None:
+    alice.env = {"FACTORYWAGER_BROKER_ENV": ""}
+    assert "is disabled" in alice("team push API_TOKEN", status=4).err
+
+
+def test_a_protected_secret_is_skipped(alice: Member) -> None:
+    with closing(VaultStore()) as store:
+        protection.create_key(store)
+    alice("protect API_TOKEN")
+    assert alice.transfer("push") == {"API_TOKEN": "protected", "DB_PASSWORD": "add"}
+    assert "fw protect --undo" in alice("team push API_TOKEN", status=NEEDS_ATTENTION).err
+    alice("set API_TOKEN --store team", "shared")
+    assert alice.transfer("pull API_TOKEN --force", NEEDS_ATTENTION) == {"API_TOKEN": "protected"}
+
+
+def test_a_dry_run_and_a_declined_plan_change_nothing(alice: Member) -> None:
+    before = (alice.clone / "factorywager.team").read_bytes()
+    assert alice.transfer("push --dry-run") == {"API_TOKEN": "add", "DB_PASSWORD": "add"}
+    terminal = at_terminal(alice.command, "team", "push")
+    terminal.expect("to factorywager.team?")
+    terminal.type("n\n")
+    assert terminal.end() != 0
+    assert (alice.clone / "factorywager.team").read_bytes() == before
+
+
+def test_a_value_that_changes_during_the_question_is_not_overwritten(alice: Member) -> None:
+    terminal = at_terminal(alice.command, "team", "push")
+    terminal.expect("Push 2 changes")
+    alice("set API_TOKEN --store team", "meanwhile")
+    terminal.type("y\n")
+    assert terminal.end() == NEEDS_ATTENTION
+    assert (alice.read("team"), alice.read("team", "DB_PASSWORD")) == ("meanwhile", f"db-{OLD}")
+
+
+@pytest.mark.parametrize("words", [("team", "push"), ("sync", "apply")])
+def test_a_terminal_shows_each_change_once(alice: Member, words: tuple[str, str]) -> None:
+    terminal = at_terminal(alice.command, *words)
+    terminal.expect("2 changes")
+    terminal.type("y\n")
+    assert terminal.end() == 0
+    assert terminal.screen.count("API_TOKEN") == 1
+    assert alice.read("team") == OLD
+
+
+def test_a_sync_without_skipped_secrets_has_no_column_for_them(alice: Member) -> None:
+    assert alice("sync apply").out.split() == b"NAME CHANGE API_TOKEN push DB_PASSWORD push".split()
+
+
+def test_the_members_stay_a_table_at_a_terminal(alice: Member, bob: Member) -> None:
+    key = bob("team key").out.decode().strip()
+    for line in ("list", "remove bob", f"add robert-the-second {key}"):
+        argv = [sys.executable, "-m", "factorywager", "team", *line.split()]
+        terminal = Terminal(argv, env={**alice.command.env, "NO_COLOR": "1"}, directory=alice.clone, size=(80, 24))
+        assert terminal.end() == 0
+        assert re.search(r"member +alice +[\d-]* +age1\w+\.\.\.\w+", terminal.screen)
+        assert max(map(len, terminal.screen.splitlines())) <= 80
+        if line == "remove bob":
+            assert re.search(r"to rotate +API_TOKEN", terminal.screen)
+            assert "`fw rotate NAME --leaked`" in " ".join(terminal.screen.split())

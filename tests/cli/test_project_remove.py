@@ -1,0 +1,67 @@
+"""`project remove` is the opposite of `project add`: it edits the manifest, and deletes no value."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from harness.command_line import CommandLine
+
+pytestmark = pytest.mark.long
+
+VALUE = "Vx8Rm2Kq9TzLw4aa"
+_MANIFEST = '[project]\nname = "shop"  # keep this\n\n[profiles.staging]\n\n[secrets.KEPT]\nrequired = false\n'
+
+
+@pytest.fixture
+def project(command: CommandLine) -> CommandLine:
+    (command.directory / "factorywager.toml").write_text(_MANIFEST)
+    assert command("project", "add", "API_TOKEN").status == 0
+    return command
+
+
+def _read_manifest(project: CommandLine) -> str:
+    return (project.directory / "factorywager.toml").read_text()
+
+
+def test_it_undoes_add_and_the_project_stays_trusted(project: CommandLine) -> None:
+    project("allow")
+    assert project("run", "--", "true").status != 0
+    assert "no stored value" in project("project", "remove", "API_TOKEN").err
+    assert _read_manifest(project).rstrip() == _MANIFEST.rstrip()
+    assert project("run", "--", "true").status == 0
+    assert not json.loads(project("allow", "--json").out)["changed"]
+
+
+def test_values_remain_until_the_printed_commands_are_run(project: CommandLine) -> None:
+    for options in ("", "--profile staging"):
+        assert project.shell(f"printf {VALUE} | fw set API_TOKEN {options}").status == 0
+    before = _read_manifest(project)
+    planned = json.loads(project("project", "remove", "API_TOKEN", "--dry-run", "--json").out)
+    assert (len(planned["remaining"]), _read_manifest(project)) == (2, before)
+    output = project("project", "remove", "API_TOKEN").err
+    assert VALUE not in output
+    assert project("get", "api-token").out.decode().strip() == VALUE
+    for line in re.findall(r"`(fw delete [^`]+)`", output):
+        assert project.shell(line).status == 0
+    assert b"api-token" not in project("list", "--all", "--json").out
+
+
+def test_an_unknown_or_referenced_variable_is_not_removed(project: CommandLine) -> None:
+    with (project.directory / "factorywager.toml").open("a") as file:
+        file.write('\n[secrets.HEADER]\ncompose = "Bearer ${API_TOKEN}"\n')
+    before = _read_manifest(project)
+    for name, message in (("API_TOKEM", "API_TOKEN"), ("API_TOKEN", "also used elsewhere")):
+        done = project("project", "remove", name)
+        assert (done.status != 0, _read_manifest(project)) == (True, before)
+        assert message in done.err
+
+
+@pytest.mark.parametrize("words", [("add",), ("project", "add"), ("project", "remove")])
+def test_an_assignment_is_rejected_without_showing_the_value(project: CommandLine, words: tuple[str, ...]) -> None:
+    done = project(*words, f"OTHER={VALUE}")
+    assert done.status == 2
+    assert VALUE not in done.err + done.out.decode() + _read_manifest(project)
+    assert "fw set" in done.err or "remove" in words
