@@ -95,6 +95,7 @@ nav:  # docs/site.py adds the pages that are not named here
       - The agent sandbox: reference/contain.md
       - The install sandbox: reference/install-sandbox.md
       - Forwarding: reference/forwarding.md
+      - Sync: reference/sync.md
       - Lease issuers: reference/leases.md
       - Offline cache: reference/offline.md
       - Database TLS: reference/database-tls.md

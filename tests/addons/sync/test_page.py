@@ -22,3 +22,5 @@ def test_the_page_s_commands(company: OpenBaoStore, command: CommandLine) -> Non
     (command.directory / "factorywager.toml").write_text(declared)
     command.env["PATH"] = f"{Path(program()).parent}:{os.environ['PATH']}"
     replay_guide("".join(re.findall(r"^```console\n(.*?)^```", text, re.M | re.S)), command)
+    assert command("get", "database-password").out == b"example-4\n"
+    assert command("store", "sync", "--check").status == 0
