@@ -125,7 +125,7 @@ def build_plan_table(
 ) -> Table | None:
     """The changes of a plan, planned or made, without the entries that are in sync or that were already ``shown``."""
     rows = [
-        (plan.label(change.name), describe_change(plan, change), _explain_skip(change, failed) or "-")
+        (plan.label(change.name), describe_change(plan, change), explain_skip(change, failed) or "-")
         for change in _visible_changes(plan)
         if change.name not in shown
     ]
@@ -158,7 +158,7 @@ def build_plan_document(
             {
                 "name": change.name,
                 "action": change.action.value,
-                "held": _explain_skip(change, failed or {}),
+                "held": explain_skip(change, failed or {}),
                 "renamed": change.renamed,
                 "done": change.name in done,
             }
@@ -209,7 +209,8 @@ def _visible_changes(plan: ChangePlan) -> list[EntryChange]:
     return [change for change in plan.changes if change.held is not None or change.action is not SyncAction.NONE]
 
 
-def _explain_skip(change: EntryChange, failed: Mapping[str, FactoryWagerError]) -> str | None:
+def explain_skip(change: EntryChange, failed: Mapping[str, FactoryWagerError]) -> str | None:
+    """Return why a change is not made, or ``None`` if it is."""
     if change.name in failed:
         return failed[change.name].message
     if change.action is SyncAction.CONFLICT and change.held is None:

@@ -17,7 +17,8 @@ from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.times import parse_duration_option
 from ....errors import ArgumentValueError, StoreError
-from .common import build_plan_document, build_plan_table, describe_change, list_notes, open_sync
+from ..merging import SyncAction
+from .common import build_plan_document, describe_change, explain_skip, list_notes, open_sync
 
 if TYPE_CHECKING:
     from .documents import SyncPlanned
@@ -80,9 +81,8 @@ def _sync_once(session: Session, options: Options) -> None:
         session.output.note(line)
     for change in outcome.done:
         session.output.note(f"{describe_change(outcome.plan, change)}: {outcome.plan.label(change.name)}")
-    left = build_plan_table(outcome.plan, outcome.failed)
-    for name, action, why in () if left is None else left.rows:
-        if name not in done and action == "conflict":
-            session.output.warning(f"{name}: {why}")
+    for change in outcome.plan.changes:
+        if change.action is SyncAction.CONFLICT:
+            session.output.warning(f"{outcome.plan.label(change.name)}: {explain_skip(change, outcome.failed)}")
     if outcome.failure is not None:
         session.output.warning(f"{outcome.failure}; will retry")
