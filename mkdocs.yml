@@ -40,78 +40,93 @@ validation:
 nav:  # docs/site.py adds the pages that are not named here
   - Start:
       - index.md
-      - Installation and upgrade: installation.md
-      - Upgrading to 1.4.0: upgrading.md
-      - A project with a .env file: start/project.md
-      - A Python tool: start/tool.md
-      - A team: start/team.md
-      - My token leaked: start/leaked.md
-      - CI: start/ci.md
-      - Move to a new laptop: start/laptop.md
-      - Security review: start/security.md
-      - Troubleshooting: troubleshooting.md
-      - Stop using FactoryWager: start/leave.md
+      - Installation: installation.md
+      - Move a project out of .env: start/project.md
+      - Share with a teammate: start/team.md
+      - Use it in CI: start/ci.md
+      - Keep a token in a Python tool: start/tool.md
+      - Concepts: concepts.md
+      - Get help:
+          - Troubleshooting: troubleshooting.md
+          - My token leaked: start/leaked.md
+          - Move to a new laptop: start/laptop.md
+          - Stop using FactoryWager: start/leave.md
+      - Evaluate it:
+          - Security review: start/security.md
+          - Comparison: comparison.md
+          - Performance: performance.md
   - Guides:
-      - Which secret is meant: rules.md
-      - Import a project: guides/import.md
-      - Move secrets out of other files: guides/migrate.md
-      - The manifest: guides/projects.md
-      - Profiles: guides/profiles.md
-      - Monorepos: guides/monorepos.md
-      - Everyday commands: guides/daily.md
-      - Terminal UI: guides/ui.md
-      - Run a command with secrets: guides/run.md
-      - Editors and debuggers: guides/editors.md
-      - Docker and containers: guides/containers.md
-      - GitHub Actions: guides/github-actions.md
-      - PowerShell: guides/powershell.md
-      - git, Docker and npm: guides/integrate.md
-      - Coding agents: guides/agents.md
-      - Install packages in a sandbox: guides/sandbox.md
-      - Python library: guides/library.md
-      - Python frameworks: guides/frameworks.md
-      - Check your computer: guides/checkup.md
-      - Protect secrets: guides/protect.md
-      - Scan for leaked secrets: guides/scan.md
-      - Rotate and revoke: guides/rotate.md
-      - Share with a team: guides/teams.md
-      - Sync two stores: guides/sync.md
-      - Short-lived credentials: guides/leases.md
-      - Offline cache: guides/offline.md
-      - Back up and restore: guides/backup.md
-      - Audit log: guides/audit.md
-      - Forward secrets over SSH: guides/ssh.md
-      - SSH, WSL and headless machines: guides/places.md
-      - Test your program: guides/testing.md
-      - Write a store or driver plugin: guides/providers.md
+      - Set up a project:
+          - Import a project: guides/import.md
+          - The manifest: guides/projects.md
+          - Profiles: guides/profiles.md
+          - Monorepos: guides/monorepos.md
+      - Run your app:
+          - Run a command with secrets: guides/run.md
+          - Editors and debuggers: guides/editors.md
+          - Docker and containers: guides/containers.md
+          - Forward secrets over SSH: guides/ssh.md
+          - Short-lived credentials: guides/leases.md
+      - Share and deploy:
+          - Share with a team: guides/teams.md
+          - GitHub Actions: guides/github-actions.md
+          - Sync two stores: guides/sync.md
+          - Offline cache: guides/offline.md
+      - Manage secrets:
+          - Everyday commands: guides/daily.md
+          - Terminal UI: guides/ui.md
+          - Move secrets out of other files: guides/migrate.md
+          - git, Docker and npm: guides/integrate.md
+          - Back up and restore: guides/backup.md
+      - Run code that you do not trust:
+          - Coding agents: guides/agents.md
+          - Install packages in a sandbox: guides/sandbox.md
+      - Prevent and fix leaks:
+          - Check your computer: guides/checkup.md
+          - Protect secrets: guides/protect.md
+          - Scan for leaked secrets: guides/scan.md
+          - Rotate and revoke: guides/rotate.md
+          - Audit log: guides/audit.md
+      - Use it from Python:
+          - Python library: guides/library.md
+          - Frameworks: guides/frameworks.md
+          - Test your program: guides/testing.md
+          - Write a store or driver plugin: guides/providers.md
+      - Work on other systems:
+          - PowerShell: guides/powershell.md
+          - SSH, WSL and headless servers: guides/places.md
   - Reference:
       - Command line: reference/cli.md
-      - Library: reference/library.md
-      - Credential helpers: reference/tools.md
-      - factorywager.toml: reference/manifest.md
-      - Environment: reference/environment.md
-      - Coding agents: reference/agents.md
-      - Broker clients: reference/clients.md
-      - The agent sandbox: reference/contain.md
-      - The install sandbox: reference/install-sandbox.md
-      - Forwarding: reference/forwarding.md
-      - Sync: reference/sync.md
-      - Lease issuers: reference/leases.md
-      - Offline cache: reference/offline.md
-      - Database TLS: reference/database-tls.md
+      - Environment variables: reference/environment.md
       - Errors: reference/errors.md
-      - File formats: reference/formats.md
-      - Encodings that scan finds: reference/forms.md
       - Limits: reference/limits.md
-      - Platforms: reference/platforms.md
-      - Compatibility: reference/compatibility.md
-      - Concepts: concepts.md
       - Glossary: glossary.md
-      - Security: SECURITY.md
-      - Security tests: reference/security-tests.md
-      - Bun and other keyring clients: interop.md
-      - Performance: performance.md
-      - Comparison: comparison.md
+      - Projects:
+          - factorywager.toml: reference/manifest.md
+          - Which secret is meant: rules.md
+          - Forwarding: reference/forwarding.md
+          - Lease issuers: reference/leases.md
+      - Sharing and deployment:
+          - Sync: reference/sync.md
+          - Offline cache: reference/offline.md
+      - Secrets and tools:
+          - Clipboard, editors and shells: reference/terminal.md
+          - File formats: reference/formats.md
+          - Credential helpers: reference/tools.md
+      - Agents and sandboxes:
+          - Coding agents: reference/agents.md
+          - Broker clients: reference/clients.md
+          - The agent sandbox: reference/contain.md
+          - The install sandbox: reference/install-sandbox.md
+      - Security:
+          - Security model: SECURITY.md
+          - Security tests: reference/security-tests.md
+          - Encodings that scan finds: reference/forms.md
+          - Database TLS: reference/database-tls.md
+      - Python:
+          - API: reference/library.md
+          - Details: reference/python.md
+          - Bun and other keyring clients: interop.md
       - Stores:
           - stores/index.md
           - Secret Service: stores/secret-service.md
@@ -130,6 +145,10 @@ nav:  # docs/site.py adds the pages that are not named here
           - Doppler: stores/doppler.md
           - Infisical: stores/infisical.md
           - Command: stores/command.md
+      - Platforms and versions:
+          - Supported platforms: reference/platforms.md
+          - Compatibility: reference/compatibility.md
+          - Upgrading: upgrading.md
   - Development:
       - Contributing: CONTRIBUTING.md
       - Architecture: ARCHITECTURE.md
