@@ -25,6 +25,8 @@ README = Path(__file__).parents[3] / "README.md"
 PAGES = README.parent / "docs" / "start"
 _BLOCK = re.compile(r"^((?:<!--.*-->\n+)*)```(\w+)\n((?s:.*?))^```$", re.M)
 _CHOICE = re.compile(r"(.*\[\w+(?:/\w+)+\]:) ?(.*)")
+# Pages show a machine with a keyring, but most tests use the vault, which announces itself when it is created.
+_NEW_VAULT = re.compile(r"created a vault in [^(]*\([^)]*\)\.? ?", re.I)
 _HIDDEN_INPUT = re.compile(r"(?:(?:New v|V)alue for \S+|(?:\w+ )*[Pp]assphrase(?: for \S+)?|Type it again|Token):")
 
 
@@ -78,7 +80,8 @@ class Command:
         wildcards = "|".join(re.escape(_join_words(text)) for text in (*self.varying, "…"))
         fixed = re.split(wildcards, _join_words(self.output.replace("⏎", "")))
         pattern = ".*".join(re.escape(part.strip()) for part in fixed) + (".*" if self.continues else "")
-        return re.fullmatch(pattern, _join_words(shown)) is not None
+        shown = _join_words(shown)
+        return any(re.fullmatch(pattern, text) for text in (shown, _NEW_VAULT.sub("", shown)))
 
 
 def parts(page: str) -> dict[str, str]:
