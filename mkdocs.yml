@@ -103,6 +103,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Glossary: glossary.md
       - Projects:
           - factorywager.toml: reference/manifest.md
+          - Import: reference/import.md
+          - Run: reference/run.md
           - Which secret is meant: rules.md
           - Forwarding: reference/forwarding.md
           - Lease issuers: reference/leases.md
@@ -111,6 +113,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Offline cache: reference/offline.md
       - Secrets and tools:
           - Clipboard, editors and shells: reference/terminal.md
+          - Migrate: reference/migrate.md
           - File formats: reference/formats.md
           - Credential helpers: reference/tools.md
       - Agents and sandboxes:

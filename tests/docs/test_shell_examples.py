@@ -44,8 +44,6 @@ _STATUSES: Final = {
     "fw scan": {0, _FOUND},
     "fw scan ~ /etc": {0, _FOUND},
     "fw audit prove ~/project --html > report.html": {_FOUND},
-    "fw setup": {8},  # nobody is there to be asked
-    "fw check --code": {3},  # values are missing
 }
 
 # Line, and why it is not typed here.

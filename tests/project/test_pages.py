@@ -1,4 +1,4 @@
-"""The examples in the guides to profiles, monorepos and editors, run as they are written."""
+"""The examples in the guides to importing, running and configuring a project, run as they are written."""
 
 from __future__ import annotations
 
@@ -17,56 +17,134 @@ from typing import IO, Any
 import pytest
 
 from factorywager.testing.waiting import eventually
-from harness.command_line import CommandLine, replay_guide
+from harness.command_line import CommandLine
+from harness.default_store import remember_vault
 from harness.loaders import find_node
+from harness.pages.journey import follow
 from harness.parts import require
 from harness.servers.ports import free_ports
+from harness.shell import Shell
 
 pytestmark = pytest.mark.long
 
 GUIDES = Path(__file__).parents[2] / "docs/guides"
 
 
+def _list_programs() -> str:
+    return os.pathsep.join([str(Path(sys.executable).parent), str(find_node().parent), os.environ["PATH"]])
+
+
+def _write_files(page: str, directory: Path) -> None:
+    """Write each block that the page introduces with "`FILE`:"."""
+    for name, text in re.findall(r"`([\w./]+)`:\n\n```(?:toml|json|ini)\n(.*?)^```", page, re.M | re.S):
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(text)
+
+
+def _skip_block(language: str, text: str) -> None:
+    """For a block that `_write_files` has written already."""
+
+
+@pytest.fixture
+def shop(tmp_path: Path) -> Path:
+    """An empty repository in the reader's home directory."""
+    subprocess.run([*require("git"), "init", "-q", tmp_path / "shop"], check=True, timeout=60)
+    return tmp_path / "shop"
+
+
+@pytest.fixture
+def shell(shop: Path) -> Iterator[Shell]:
+    """A terminal in that repository, with a vault, Python, Node.js and npm."""
+    home = shop.parent
+    remember_vault(home / ".local/share/factorywager")
+    (home / "bin").mkdir()  # the wheel that provides Node.js has no launcher for npm
+    (home / "bin/npm").symlink_to(find_node().parents[1] / "lib/node_modules/npm/bin/npm-cli.js")
+    environment = {
+        "HOME": str(home),
+        "PATH": f"{home / 'bin'}{os.pathsep}{_list_programs()}",
+        "LANG": "C.UTF-8",
+        "npm_config_update_notifier": "false",
+        **{name: value for name, value in os.environ.items() if name.startswith(("PYTHONPATH", "COVERAGE_"))},
+    }
+    terminal = Shell(environment, shop)
+    try:
+        assert terminal.type("fw store init").status == 0
+        yield terminal
+    finally:
+        terminal.close()
+
+
+def _create_next_app(shop: Path) -> None:
+    """The project that the import guide starts with."""
+    _write_files((GUIDES / "import.md").read_text(), shop)
+    (shop / ".gitignore").write_text(".env\n")
+    (shop / "package.json").write_text(json.dumps({"scripts": {"dev": "next dev"}, "dependencies": {"next": "15"}}))
+
+
+def test_import(shell: Shell, shop: Path) -> None:
+    _create_next_app(shop)
+    original = (shop / ".env").read_text()
+    follow((GUIDES / "import.md").read_text(), shell, edit=_skip_block)
+    assert (shop / ".env").read_text() == original
+
+
+def test_run(shell: Shell, shop: Path) -> None:
+    _create_next_app(shop)
+    assert shell.type("fw import --yes").status == 0
+    follow((GUIDES / "run.md").read_text(), shell, edit=lambda _, text: _append_to_manifest(shop, text))
+
+
+def _append_to_manifest(shop: Path, text: str) -> None:
+    with (shop / "factorywager.toml").open("a") as manifest:
+        manifest.write(f"\n{text}")
+
+
+def test_projects(shell: Shell, shop: Path) -> None:
+    (shop / ".env.example").write_text("API_KEY=\n")
+    page = (GUIDES / "projects.md").read_text()
+    before, heading, after = page.partition("## Onboard a teammate")
+    declarations: list[str] = []
+    follow(before, shell, edit=lambda _, text: declarations.append(text), statuses={"fw check": 3})
+    follow(heading + after, shell)
+    _append_to_manifest(shop, "".join(declarations))
+    assert re.fullmatch(r"[0-9a-f]{64}\n", shell.type("fw run --quiet -- printenv SESSION_KEY")[0])
+
+
+def test_migrate(shell: Shell, shop: Path) -> None:
+    page = (GUIDES / "migrate.md").read_text()
+    (export,) = re.findall(r"^\$ cat passwords.csv\n(.*?)^\$", page, re.M | re.S)
+    (shop / "passwords.csv").write_text(export)
+    follow(page, shell)
+
+
+def test_profiles(shell: Shell, shop: Path) -> None:
+    declared, _, imported = (GUIDES / "profiles.md").read_text().partition("## Import")
+    _write_files(declared, shop)
+    follow(declared, shell, edit=_skip_block, statuses={"fw check --profile production": 3})
+    assert shell.type("git init -q ../blog && cd ../blog").status == 0
+    follow(imported, shell)
+
+
+def test_monorepos(shell: Shell, shop: Path) -> None:
+    page = (GUIDES / "monorepos.md").read_text()
+    _write_files(page, shop)
+    (shop / "apps/web").mkdir()
+    (shop / "apps/web/package.json").write_text((shop / "apps/api/package.json").read_text().replace('"api"', '"web"'))
+    follow(page, shell, edit=_skip_block)
+
+
 @pytest.fixture
 def reader(command: CommandLine) -> CommandLine:
-    """A user with a vault, Python and Node.js, in an empty repository named acme."""
-    require("git")
-    command.directory /= "acme"
-    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
-    programs = [str(Path(sys.executable).parent), str(find_node().parent), os.environ["PATH"]]
-    command.env |= {"PATH": os.pathsep.join(programs), "npm_config_update_notifier": "false"}
-    assert command("vault", "init").status == 0
+    """A user with Python and Node.js, in a project that has one secret and the files of the editors guide."""
+    command.env["PATH"] = _list_programs()
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_KEY]\n')
+    assert command("set", "API_KEY", stdin=b"example-key").status == 0
+    _write_files((GUIDES / "editors.md").read_text(), command.directory)
     return command
-
-
-def _replay(name: str, reader: CommandLine) -> str:
-    """Write each block that the page introduces with "`FILE`:", replay its console blocks, and return the page."""
-    page = (GUIDES / name).read_text()
-    for file, text in re.findall(r"`([\w./]+\.(?:toml|json))`:\n\n```\w+\n(.*?)^```", page, re.M | re.S):
-        (reader.directory / file).parent.mkdir(parents=True, exist_ok=True)
-        (reader.directory / file).write_text(text)
-    replay_guide("".join(re.findall(r"^```console\n(.*?)^```", page, re.M | re.S)), reader)
-    return page
-
-
-def test_profiles(reader: CommandLine) -> None:
-    _replay("profiles.md", reader)
-
-
-def test_monorepos(reader: CommandLine) -> None:
-    api = re.findall(r"^```json\n(.*?)^```", (GUIDES / "monorepos.md").read_text(), re.M | re.S)[1]
-    (reader.directory / "apps/web").mkdir(parents=True)
-    (reader.directory / "apps/web/package.json").write_text(api.replace('"api"', '"web"'))
-    npm = reader.directory.parent / "bin/npm"  # the wheel that provides Node.js has no launcher for it
-    npm.parent.mkdir()
-    npm.symlink_to(find_node().parents[1] / "lib/node_modules/npm/bin/npm-cli.js")
-    reader.env["PATH"] = f"{npm.parent}{os.pathsep}{reader.env['PATH']}"
-    _replay("monorepos.md", reader)
 
 
 def test_vs_code_configurations_start_the_app_with_its_secrets(reader: CommandLine) -> None:
     """VS Code itself is not run: this starts the command lines that its files specify."""
-    _replay("editors.md", reader)
     (reader.directory / "app.js").write_text("console.log(process.env.API_KEY)")
     launch = json.loads((reader.directory / ".vscode/launch.json").read_text())["configurations"][-1]
     (task,) = json.loads((reader.directory / ".vscode/tasks.json").read_text())["tasks"]
@@ -77,7 +155,7 @@ def test_vs_code_configurations_start_the_app_with_its_secrets(reader: CommandLi
 @contextmanager
 def _start_debuggee(reader: CommandLine, port_in_page: int) -> Iterator[tuple[subprocess.Popen[str], int]]:
     """Start the page's command for this debug port, on a free port instead."""
-    (line,) = re.findall(rf"`fw (run [^`]*:{port_in_page} [^`]*)`", _replay("editors.md", reader))
+    (line,) = re.findall(rf"`fw (run [^`]*:{port_in_page} [^`]*)`", (GUIDES / "editors.md").read_text())
     (port,) = free_ports(1)
     with subprocess.Popen(
         [sys.executable, "-m", "factorywager", *line.replace(str(port_in_page), str(port)).split()],
