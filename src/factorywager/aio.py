@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
-from .api.body import SecretsBody
+from .api.body import SecretsBase
 from .api.configuration import HybridConfigBase, SecretsManagerBase
 from .api.rotation import RotationBase
 from .api.sync import SyncBase
@@ -49,8 +49,8 @@ __all__ = [
 ]
 
 
-class AsyncSecrets(Asynchronous, SecretsBody):
-    __doc__ = SecretsBody.__doc__
+class AsyncSecrets(Asynchronous, SecretsBase):
+    __doc__ = SecretsBase.__doc__
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
         get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
-from .api.body import SecretsBody
+from .api.body import SecretsBase
 from .api.configuration import HybridConfigBase, SecretsManagerBase
 from .api.rotation import RotationBase
 from .api.sync import SyncBase
@@ -41,8 +41,8 @@ T = TypeVar("T")
 __all__ = ["HybridConfig", "Rotation", "Secrets", "SecretsManager", "Sync", "load", "resolve", "resolve_all", "secrets"]
 
 
-class Secrets(Blocking, SecretsBody):
-    __doc__ = SecretsBody.__doc__
+class Secrets(Blocking, SecretsBase):
+    __doc__ = SecretsBase.__doc__
 
     if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
         get: EntrySignature[str | None]  # type: ignore[assignment]

@@ -37,7 +37,7 @@ RIGHT: dict[str, dict[str, Any]] = {
     "lease": {"service": SERVICE, "name": "n"},
     "watch": {"service": SERVICE},
 }
-INTERNAL = ("SecretsBody", "_wrap_blocking", "Flow", "tzinfo", "NoneType", "object at", "call()")
+INTERNAL = ("SecretsBase", "_wrap_blocking", "Flow", "tzinfo", "NoneType", "object at", "call()")
 
 
 @pytest.fixture(params=[Secrets, AsyncSecrets])

@@ -288,7 +288,7 @@ def test_root_is_not_advised_to_take_a_users_files(tmp_path: Path, monkeypatch: 
 
 
 def test_two_dashes_end_the_options_wherever_they_stand(capfd: pytest.CaptureFixture[str]) -> None:
-    from factorywager.stores.memory import of_this_process
+    from factorywager.stores.memory import get_process_store
 
     store = ["--store", "memory", "--quiet"]
     try:
@@ -302,4 +302,4 @@ def test_two_dashes_end_the_options_wherever_they_stand(capfd: pytest.CaptureFix
         assert main([*store, "doctor", "extra"]) == 2
         assert "expected no arguments, but got 1" in capfd.readouterr().err
     finally:
-        of_this_process().clear()
+        get_process_store().clear()

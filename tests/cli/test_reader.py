@@ -127,12 +127,12 @@ def test_a_mistyped_command_of_a_family_leads_to_that_family() -> None:
 
 
 def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
-    assert _read("x", "--count", "3").outdated == ()
+    assert _read("x", "--count", "3").deprecation_warnings == ()
     for words in (("x", "--number", "3"), ("--number=3", "x")):
         got = _read(*words)
-        assert (got.name, got.count, got.outdated) == ("x", 3, ("--number is deprecated; use --count",))
+        assert (got.name, got.count, got.deprecation_warnings) == ("x", 3, ("--number is deprecated; use --count",))
     got = _read("--plain", "x")
-    assert (got.name, got.outdated) == ("x", ("--plain is no longer needed: names are always plain",))
+    assert (got.name, got.deprecation_warnings) == ("x", ("--plain is no longer needed: names are always plain",))
     with pytest.raises(ArgumentValueError, match="--plain does not take a value"):
         _read("x", "--plain=hidden")
 

@@ -310,7 +310,7 @@ ELSEWHERE = (
 def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
     for secret in (None, True):
         judgement = judge_value("API_TOKEN", value, secret=secret)
-        assert judgement.stays
+        assert judgement.must_stay
         assert judgement.suspicion is None
         assert judgement.why_not
         assert value not in judgement.why_not
@@ -352,7 +352,7 @@ def test_a_secret_is_no_instruction(value: str) -> None:
 def test_a_command_that_only_refers_to_a_secret_stays(value: str) -> None:
     judgement = judge_value("healthcheck.test[1]", value)
     assert judgement.suspicion is None
-    assert judgement.stays == ("defaults-extra" not in value)
+    assert judgement.must_stay == ("defaults-extra" not in value)
     assert not list(find_command_passwords(value))
     assert judge_value("healthcheck.test[1]", "mysql -p'hunter-21' -e \"$QUERY\"").suspicion is not None
 

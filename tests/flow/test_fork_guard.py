@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError, UnavailableError
-from factorywager.flow import Deadline, Inside, Lock
+from factorywager.flow import Deadline, Lock, ReentryGuard
 from factorywager.flow.blocking import run
 from factorywager.flow.fork_guard import ForkGuard, fork_guard
 from factorywager.model import Ref, Secret
@@ -156,15 +156,15 @@ def test_a_lock_held_by_a_thread_of_the_parent_is_free_in_the_child() -> None:
 
 def test_the_reentrancy_guard_is_reset_in_the_child() -> None:
     """A new thread of the child may have its number, and would be refused."""
-    inside = Inside("the store")
-    inside.once().acquire()
+    inside = ReentryGuard("the store")
+    inside.thread_lock().acquire()
 
     def child() -> None:
-        inside.once().acquire()
+        inside.thread_lock().acquire()
 
     assert status_of(fork(child)) == 0
     with pytest.raises(ConflictError):
-        inside.once()
+        inside.thread_lock()
 
 
 def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path) -> None:

@@ -18,10 +18,10 @@ def _sort_values(raw: bytes, file: str) -> tuple[dict[str, str], dict[str, str]]
     taken = {
         found.key: found.value
         for found in found_values
-        if judge_found_value(found).suspicion and not judge_found_value(found).stays
+        if judge_found_value(found).suspicion and not judge_found_value(found).must_stay
     }
     return taken, {
-        found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).stays
+        found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).must_stay
     }
 
 

@@ -130,7 +130,7 @@ def test_a_tag_of_yaml_is_an_instruction(text: str) -> None:
     found_values = _read("yaml", text).values()
     assert found_values
     for found in found_values:
-        assert judge_found_value(found).stays
+        assert judge_found_value(found).must_stay
         assert judge_found_value(found).suspicion is None
 
 
@@ -138,7 +138,7 @@ def test_a_value_that_comes_from_the_environment_stays() -> None:
     found_values = _read(
         "dotenv", "A_TOKEN=${OUTER}\nB_TOKEN=x${A_TOKEN}\nC_TOKEN=${OUTER:-d}\nD_TOKEN=${D_TOKEN}\n", OUTER="o"
     )
-    assert [key for key, found in found_values.items() if judge_found_value(found).stays] == [
+    assert [key for key, found in found_values.items() if judge_found_value(found).must_stay] == [
         "A_TOKEN",
         "C_TOKEN",
         "D_TOKEN",
@@ -152,7 +152,7 @@ def test_a_value_that_comes_from_the_environment_stays() -> None:
 
 def test_a_secret_that_stands_in_a_default_is_one_and_stays() -> None:
     (found,) = _read("dotenv", "DB_PASSWORD=${OTHER:-made-up}\n").values()
-    assert judge_found_value(found).stays
+    assert judge_found_value(found).must_stay
     assert judge_found_value(found).suspicion is not None
 
 
@@ -183,13 +183,13 @@ def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
     taken = {
         key: found.value
         for key, found in found_values.items()
-        if judge_found_value(found).suspicion and not judge_found_value(found).stays
+        if judge_found_value(found).suspicion and not judge_found_value(found).must_stay
     }
     assert taken == {"[0].data.password": "hunter2", "[1].items[1].data.password": "aHVudGVyMg=="}
     stays = {
         key
         for key, found in found_values.items()
-        if judge_found_value(found).stays and not key.endswith(("kind", "apiVersion"))
+        if judge_found_value(found).must_stay and not key.endswith(("kind", "apiVersion"))
     }
     assert stays == {
         "[0].data.bytes",
@@ -198,7 +198,7 @@ def test_what_of_a_manifest_is_a_secret_and_what_stays() -> None:
         "[2].spec.encryptedData.password",
     }
     assert all(
-        judge_found_value(found_values[f"[{number}].{each}"]).stays
+        judge_found_value(found_values[f"[{number}].{each}"]).must_stay
         for number in range(4)
         for each in ("kind", "apiVersion")
     )

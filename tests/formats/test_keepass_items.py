@@ -104,7 +104,7 @@ def test_a_password_is_what_keepassxc_shows(title: str, database: Path, found_va
 @pytest.mark.parametrize("title", UNRESOLVED)
 def test_a_password_without_a_fixed_value_is_skipped(title: str, found_values: dict[str, FoundValue]) -> None:
     judgement = judge_found_value(found_values[f"{title}.Password"])
-    assert judgement.stays
+    assert judgement.must_stay
     assert UNRESOLVED[title][1] in judgement.why_not
 
 

@@ -45,7 +45,7 @@ def make_unlocker(prompts: list[Sequence[Ref]] | None = None) -> Unlocker:
     def ask(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
         if prompts is not None:
             prompts.append(refs)
-        return record.unlock(record.ways[0], [Passphrase(PASSPHRASE.encode())])
+        return record.unlock(record.unlock_options[0], [Passphrase(PASSPHRASE.encode())])
 
     return Unlocker(ask)
 

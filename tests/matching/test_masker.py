@@ -97,7 +97,7 @@ def _holds_for(count: int) -> None:
         with_pauses = _masker(texts)
         seen = _through(with_pauses, pieces, [chance.random() < 0.5 for _ in pieces])
         shown = len(_without_masks(seen)) - len(_without_masks(expected))
-        masks = with_pauses.hidden.total()
+        masks = with_pauses.masked_counts.total()
         assert 0 <= shown <= masks * (max(each.public_length for each in texts) + MIN_MASKED_LENGTH - 1)
         for each in texts:  # a word may stand in a longer one
             assert each.is_word or each.text in expected or each.text not in seen
@@ -163,7 +163,7 @@ def test_the_mask_stands_for_the_whole_value(texts: dict[str, bytes], text: byte
 def test_a_prompt_is_shown_although_a_value_begins_with_its_last_letter() -> None:
     masker = _masker(list_masked_forms({"A": b"y0123456789", "B": b"sk_live_made_up_0123456789"}))
     assert b"".join(masker.feed(b"ready")) == b"read"
-    assert masker.holds
+    assert masker.has_buffered
     assert b"".join(masker.pause()) == b"y"
     assert b"".join([*masker.feed(b"0123456789"), *masker.end()]) == b"[masked:A]"  # it was a value after all
 
@@ -182,7 +182,7 @@ def test_encodings_are_hidden() -> None:
     masker = _masker(list_masked_forms({"V": value}))
     for form in (b"p%40ss%2Fw%2Brd%3Dmade%26up", value.hex().encode(), b"cEBzcy93K3JkPW1hZGUmdX"):
         assert form not in b"".join([*masker.feed(b"<" + form + b">"), *masker.pause()])
-    assert masker.hidden == {"V": 3}
+    assert masker.masked_counts == {"V": 3}
 
 
 def test_what_python_prints_of_a_value_is_hidden() -> None:

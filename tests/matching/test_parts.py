@@ -184,10 +184,10 @@ def test_a_text_that_is_too_large_says_so(text: str) -> None:
 def test_a_place_that_cannot_hold_a_secret() -> None:
     (part,) = find_secret_parts(FORMS["Redis for .NET"])
     with pytest.raises(ArgumentValueError, match="cannot write a value"):
-        part.put("a,b")
+        part.replace("a,b")
     (part,) = find_secret_parts(KEY)
     with pytest.raises(ArgumentValueError, match="cannot be written into the field"):
-        part.put("not a key!")
+        part.replace("not a key!")
 
 
 # --- what the formats' own programs write and read --------------------------------------------------
@@ -271,7 +271,7 @@ def test_its_own_reader_sees_the_new_secret_and_nothing_else(writer: str, data: 
     part = next((part for part in find_secret_parts(text) if part.text == old), None)
     assert part is not None, text
     try:
-        after = part.put(new)
+        after = part.replace(new)
     except ArgumentValueError:
         assert writer in SIMPLE  # `$` and comments have no escape there
         return

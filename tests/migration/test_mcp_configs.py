@@ -22,7 +22,7 @@ from factorywager.migration.mcp.launching import choose_launcher
 from factorywager.migration.mcp.planning import plan_mcp_import
 from factorywager.migration.mcp.tokens import find_movable_tokens, find_tokens
 from factorywager.migration.mcp.undoing import revert_import
-from factorywager.project.migrated.notes import FileNote, FileTreatment
+from factorywager.project.migrated.notes import FileRecord, FileTreatment
 from harness.command_line import CommandLine
 
 TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"
@@ -173,7 +173,7 @@ def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     for kept in (b"note", "\ufeff".encode()):
         assert (kept in after) == (kept in raw)
     assert b"\r\n" not in raw or after.count(b"\n") == after.count(b"\r\n")
-    note = FileNote(file, file, "toml" if config.is_toml else "json", "s", FileTreatment.REPLACE, "", "", 0, ())
+    note = FileRecord(file, file, "toml" if config.is_toml else "json", "s", FileTreatment.REPLACE, "", "", 0, ())
     (restored,) = parse_config(revert_import(note, raw, after, after + b" "), file).servers
     assert (restored.argv, restored.env) == (config.servers[0].argv, config.servers[0].env)
 

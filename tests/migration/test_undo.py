@@ -211,7 +211,9 @@ def _migrate_both(workshop: Workshop, one: Workshop, two: Workshop, progress: Ca
     with workshop.migrations() as migrations:
         read = [run(source.read_value_file(str(each.file), None, Deadline(60))) for each in (one, two)]
         job = MigrationJob(
-            workshop.service, select_values(read, MigrationSelection(every=True), workshop.service), FileTreatment.BLANK
+            workshop.service,
+            select_values(read, MigrationSelection(include_all=True), workshop.service),
+            FileTreatment.BLANK,
         )
         run(migrations.migrate(job, MigrationProgress(), progress=progress))
 
@@ -223,7 +225,7 @@ def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatm
         read = run(source.read_value_file(str(on_vault.file), None, Deadline(60)))
         on_vault.file.write_text("KEY=newer\n")
         job = MigrationJob(
-            on_vault.service, select_values([read], MigrationSelection(every=True), on_vault.service), treatment
+            on_vault.service, select_values([read], MigrationSelection(include_all=True), on_vault.service), treatment
         )
         with pytest.raises(ConflictError, match="modified by another process"):
             run(migrations.migrate(job, MigrationProgress()))
@@ -401,7 +403,7 @@ def rehearse(workshop: Workshop) -> None:
         read = run(source.read_value_file(str(workshop.file), None, Deadline(60)))
         job = MigrationJob(
             workshop.service,
-            select_values([read], MigrationSelection(every=True), workshop.service),
+            select_values([read], MigrationSelection(include_all=True), workshop.service),
             FileTreatment.BLANK,
         )
         run(migrations.check_writable(job, MigrationProgress()))

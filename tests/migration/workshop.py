@@ -60,7 +60,10 @@ class Workshop(NamedTuple):
         with self.migrations() as migrations:
             read = run(source.read_value_file(str(self.file), None, Deadline(60)))
             job = MigrationJob(
-                self.service, select_values([read], MigrationSelection(every=True), self.service), treatment, force
+                self.service,
+                select_values([read], MigrationSelection(include_all=True), self.service),
+                treatment,
+                force,
             )
             run(migrations.migrate(job, completed, progress=progress))
         return completed

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from factorywager import AsyncSecrets, Event, Secrets
-from factorywager.api.body import SecretsBody
+from factorywager.api.body import SecretsBase
 from factorywager.cli.vault.vault import VaultOperations
 from factorywager.errors import (
     AccessDeniedError,
@@ -73,7 +73,7 @@ def _watched(secrets: kit.Caller) -> None:
 
 
 def test_every_method_of_the_facades_is_tried() -> None:
-    verbs = {name for name, value in vars(SecretsBody).items() if isinstance(value, facade_verb)}
+    verbs = {name for name, value in vars(SecretsBase).items() if isinstance(value, facade_verb)}
     assert set(CALLS) == {*verbs, "lease", "watch"}
     public = {name for name in dir(Secrets) if not name.startswith("_")}
     assert public - set(CALLS) == {"clear", "close", "operations"}

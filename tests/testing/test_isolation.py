@@ -132,7 +132,7 @@ def test_a_store_made_by_hand_is_refused_and_fails_the_test(pytester: pytest.Pyt
 
 def test_the_guide_s_plain_way_works_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the fixture: the environment counts when a ready-made object is first used, not when it is imported."""
-    from factorywager.stores.memory import of_this_process
+    from factorywager.stores.memory import get_process_store
 
     fresh = Secrets()  # as at a module's top
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
@@ -145,7 +145,7 @@ def test_the_guide_s_plain_way_works_as_well(monkeypatch: pytest.MonkeyPatch) ->
         assert Secrets("memory").get(SERVICE, "token") == "made-up"
         assert Secrets(MemoryStore()).get(SERVICE, "token") is None  # an object is its own
     finally:
-        of_this_process().clear()
+        get_process_store().clear()
 
 
 def test_a_wrong_name_is_reported_at_the_first_use(monkeypatch: pytest.MonkeyPatch) -> None:

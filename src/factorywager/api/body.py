@@ -1,4 +1,4 @@
-"""`SecretsBody`: the methods of `Secrets` and `AsyncSecrets`, declared once.
+"""`SecretsBase`: the methods of `Secrets` and `AsyncSecrets`, declared once.
 
 Each method validates its arguments when it is called and returns a flow, which the subclass runs synchronously or with
 asyncio.
@@ -54,7 +54,7 @@ Text = str | Secret
 T = TypeVar("T")
 
 
-class SecretsBody:
+class SecretsBase:
     """Read and write the secrets in a store.
 
     Args:

@@ -10,7 +10,7 @@ from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Ref, Secret, standard_names
 from .arguments import MISSING, read_name, read_names, read_set
-from .body import SecretsBody, reveal_optional, reveal_value, warn_on_failure
+from .body import SecretsBase, reveal_optional, reveal_value, warn_on_failure
 
 if TYPE_CHECKING:
     from .hybrid import BulkRead
@@ -29,10 +29,10 @@ class ServiceBoundBase:
         also looked up in the current project's service.
     """
 
-    _make_secrets: type[SecretsBody]
+    _make_secrets: type[SecretsBase]
 
-    def __init__(self, secrets: SecretsBody | None = None, *, service: str | None = None) -> None:
-        if secrets is not None and not (isinstance(secrets, SecretsBody) or hasattr(secrets, "operations")):
+    def __init__(self, secrets: SecretsBase | None = None, *, service: str | None = None) -> None:
+        if secrets is not None and not (isinstance(secrets, SecretsBase) or hasattr(secrets, "operations")):
             raise ArgumentTypeError("Expected 'secrets' to be a Secrets or AsyncSecrets object")
         self._secrets = self._make_secrets() if secrets is None else secrets
         bound = getattr(self._secrets, "_service", None)  # a mock or a wrapper has none, or not a string
@@ -100,7 +100,7 @@ class HybridConfigBase(ServiceBoundBase):
     """
 
     def __init__(
-        self, secrets: SecretsBody | None = None, *, service: str | None = None, services: Iterable[str] = ()
+        self, secrets: SecretsBase | None = None, *, service: str | None = None, services: Iterable[str] = ()
     ) -> None:
         super().__init__(secrets, service=service)
         self._services = frozenset(read_names(services, "services") or ())

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from typing import TypedDict
 
     from ..project.project import Project
-    from .body import SecretsBody
+    from .body import SecretsBase
 
     class ResolveOptions(TypedDict, total=False):
         """Keyword arguments that control how a project's values are resolved.
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
         """
 
         profile: str | Sequence[str] | None
-        secrets: SecretsBody | None
+        secrets: SecretsBase | None
         timeout: float | None
         mint: bool
 

@@ -8,7 +8,7 @@ from ..errors import ArgumentTypeError, ArgumentValueError
 from ..flow import Flow
 from ..flow.verb import verb
 from .arguments import read_name
-from .body import SecretsBody
+from .body import SecretsBase
 from .configuration import ServiceBoundBase
 from .results import SyncPlan
 
@@ -34,15 +34,15 @@ class SyncBase(ServiceBoundBase):
 
     def __init__(
         self,
-        secrets: SecretsBody | None = None,
+        secrets: SecretsBase | None = None,
         *,
-        other: SecretsBody,
+        other: SecretsBase,
         service: str | None = None,
         prefix: str = "",
         owner: str | None = None,
     ) -> None:
         super().__init__(secrets, service=service)
-        if not isinstance(other, SecretsBody):
+        if not isinstance(other, SecretsBase):
             raise ArgumentTypeError("Expected 'other' to be a Secrets or AsyncSecrets object")
         if not isinstance(prefix, str):
             raise ArgumentTypeError("Expected 'prefix' to be a string")

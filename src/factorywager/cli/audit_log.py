@@ -8,7 +8,7 @@ from ..errors import NotFoundError
 from ..middleware.audit.reading import LogReader
 from ..middleware.audit.reading import iter_events as events_of
 from ..middleware.audit.switching import get_log_directory, read_seed
-from ..middleware.audit.verifying import describe_witness
+from ..middleware.audit.verifying import describe_anchor_location
 from ..middleware.audit.writing import STORE, read_log_state
 
 if TYPE_CHECKING:
@@ -25,12 +25,12 @@ class OpenedLog(NamedTuple):
     """The user's audit log: its directory, its state, and the store that has its key.
 
     Attributes:
-        keeper: the store that has its key: the one that the user names, else the one that had it at the beginning.
+        key_store: the store that has its key: the one that the user names, else the one that had it at the beginning.
     """
 
     directory: str
     state: LogState
-    keeper: Operations
+    key_store: Operations
 
 
 def find_log(session: Session) -> OpenedLog:
@@ -52,9 +52,9 @@ def find_log_and_seed(session: Session) -> tuple[OpenedLog, bytes]:
     """The user's log and its first seed; the store is closed again."""
     log = find_log(session)
     try:
-        return log, session.run(read_seed(log.keeper, log.state))
+        return log, session.run(read_seed(log.key_store, log.state))
     finally:
-        log.keeper.close()
+        log.key_store.close()
 
 
 def read_events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
@@ -90,17 +90,17 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
 def describe_verdict(verdict: LogVerdict) -> list[str]:
     """Return a verdict as lines: the faults, how far the log is complete, and what was not checked."""
     lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
-    best = verdict.complete
+    best = verdict.confirmed_by
     if best is None:
         lines.append(
             f"{verdict.records:,} records are intact; without a checkpoint, deletion of the newest records cannot be "
             f"detected"
         )
     else:
-        witness, anchor = best
+        location, anchor = best
         lines.append(
             f"the first {anchor.number:,} records are complete and intact (verified against "
-            f"{describe_witness(witness)})"
+            f"{describe_anchor_location(location)})"
         )
         newer = verdict.end - anchor.number
         lines.append(
@@ -108,6 +108,7 @@ def describe_verdict(verdict: LogVerdict) -> list[str]:
             "without a newer checkpoint, deletion of the newest records cannot be detected"
         )
     lines += [
-        f"not verified against {describe_witness(witness)}: {reason}" for witness, reason in verdict.unasked.items()
+        f"not verified against {describe_anchor_location(location)}: {reason}"
+        for location, reason in verdict.unavailable_anchors.items()
     ]
     return lines

@@ -49,7 +49,7 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
         sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")  # type: ignore[union-attr]
     _fill_standard_descriptors()
     os._exit(
-        _run_and_report([*words, *sys.argv[1:]], alone=True, run=run or run_line)
+        _run_and_report([*words, *sys.argv[1:]], ends_process=True, run=run or run_line)
     )  # nothing of ours is buffered: see `output`
 
 
@@ -72,18 +72,18 @@ def _fill_standard_descriptors() -> None:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one command line and return its exit status; never raises, never exits."""
-    return _run_and_report(sys.argv[1:] if argv is None else argv, alone=False, run=run_line)
+    return _run_and_report(sys.argv[1:] if argv is None else argv, ends_process=False, run=run_line)
 
 
-def _run_and_report(argv: Sequence[str], *, alone: bool, run: CommandRunner) -> int:
-    """Run one command line; ``alone``: the process ends with it."""
+def _run_and_report(argv: Sequence[str], *, ends_process: bool, run: CommandRunner) -> int:
+    """Run one command line; ``ends_process``: the process ends with it."""
     from ..errors import FactoryWagerError, NotFoundError
     from .output import Output, OutputClosed, set_color_mode
 
     output = Output()
     set_color_mode("auto")
     try:
-        return run(argv, output, alone)
+        return run(argv, output, ends_process)
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except OutputClosed:
@@ -100,12 +100,12 @@ def _run_and_report(argv: Sequence[str], *, alone: bool, run: CommandRunner) -> 
 
 
 def run_line(
-    argv: Sequence[str], output: Output, alone: bool, make_session: Callable[..., Session] | None = None
+    argv: Sequence[str], output: Output, ends_process: bool, make_session: Callable[..., Session] | None = None
 ) -> int:
     """Run one command line, and return its exit status; raises what stops it.
 
     Args:
-        alone: whether the process ends with it.
+        ends_process: whether the process ends with it.
         make_session: makes the session, as `Session` does.
     """
     if "_ARGCOMPLETE" in os.environ:
@@ -123,7 +123,7 @@ def run_line(
         return handle_non_command(line)
     program, command = f"fw {line.typed}", load(line.command)
     try:
-        options = parse_options(command.Options, line.arguments, program, line.before)
+        options = parse_options(command.Options, line.arguments, program, line.leading_count)
     except HelpRequested:
         from .help import print_command_help
 
@@ -132,7 +132,7 @@ def run_line(
     set_color_mode(options.color)
     if line.command in FORMER:
         output.warning(f"`{program}` is deprecated; use `fw {FORMER[line.command]}`")
-    for text in options.outdated:
+    for text in options.deprecation_warnings:
         output.warning(text)
 
     from ..errors import FactoryWagerError
@@ -150,7 +150,7 @@ def run_line(
         from ..project.location import enter_stored_spelling
 
         enter_stored_spelling()
-    session = (make_session or CommandSession)(name, options, output, alone=alone)
+    session = (make_session or CommandSession)(name, options, output, ends_process=ends_process)
     if session.settings.store == FORWARDED:
         from .command_guards import reject_writing_command
 

@@ -176,7 +176,7 @@ class BaseOptions:
     IGNORED: ClassVar[tuple[tuple[str, ...], ...]] = ()
     """Each has a field, and those that have no effect beside it: they are ignored with a warning.  What would limit a
     change is refused instead (`EXCLUSIVE`), because more would be changed than was asked for."""
-    outdated: Sequence[str] = ()  # a warning for each former name, and for each option without effect
+    deprecation_warnings: Sequence[str] = ()  # a warning for each former name, and for each option without effect
 
     def __init_subclass__(cls) -> None:
         found: dict[str, OptionField] = {}

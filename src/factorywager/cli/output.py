@@ -151,16 +151,16 @@ class Output:
 
         self.write(dumps(document, indent=2).encode() + b"\n")
 
-    def table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], spare: Sequence[str] = ()) -> None:
+    def table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], droppable: Sequence[str] = ()) -> None:
         """Columns under their heads; cells are escaped with `escape_text`, and fit the terminal if stdout is one.
 
         Args:
-            spare: heads of columns that a narrow terminal does not show, the least needed one first.
+            droppable: heads of columns that a narrow terminal does not show, the least needed one first.
         """
         cells = [list(headers), *([escape_text(cell) for cell in row] for row in rows)]
         from ..system.terminal.width import layout_table, terminal_width
 
-        for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, spare)):
+        for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, droppable)):
             for line in lines:
                 self.line(colorize(line, BOLD) if number == 0 else line)
 

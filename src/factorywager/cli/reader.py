@@ -26,13 +26,13 @@ class CommandLine(NamedTuple):
     Attributes:
         command: the command's name in the registry; the words found so far if they name no command.
         arguments: everything else, in order.
-        before: how many of these stood before the command.
+        leading_count: how many of these stood before the command.
         typed: the command's name as it was typed.
     """
 
     command: str
     arguments: list[str]
-    before: int = 0
+    leading_count: int = 0
     typed: str = ""
 
 
@@ -100,7 +100,7 @@ class _OptionParser:
         self._deprecated = options_class.FORMER
         self._positionals = [field for field in options_class.FIELDS if not field.flags]
         self._values: dict[str, Any] = {}
-        self._outdated: tuple[str, ...] = ()
+        self._deprecation_warnings: tuple[str, ...] = ()
 
     def read(self, options_class: type[O], words: Sequence[str]) -> O:
         arguments: list[str] = []
@@ -122,8 +122,8 @@ class _OptionParser:
         for names in options_class.EXCLUSIVE:
             self._check_exclusive(names)
         options = options_class(**self._values)
-        if self._outdated:
-            options.outdated = self._outdated
+        if self._deprecation_warnings:
+            options.deprecation_warnings = self._deprecation_warnings
         return options
 
     def _option(self, word: str, line: Iterator[str]) -> None:
@@ -153,12 +153,12 @@ class _OptionParser:
     def _take_deprecated(self, name: str, word: str, line: Iterator[str]) -> None:
         replacement = self._deprecated[name]
         if replacement in self._by_flag:
-            self._outdated += (f"{name} is deprecated; use {replacement}",)
+            self._deprecation_warnings += (f"{name} is deprecated; use {replacement}",)
             self._option(replacement + word.removeprefix(name), line)
         elif word != name:
             self._fail(f"{name} does not take a value")
         else:
-            self._outdated += (f"{name} is no longer needed: {replacement}",)
+            self._deprecation_warnings += (f"{name} is no longer needed: {replacement}",)
 
     def _assign_positionals(self, arguments: list[str]) -> None:
         """Give the arguments to the fields that take them, in order."""
@@ -209,7 +209,7 @@ class _OptionParser:
         labels = {field.name: field.label for field in (*self._by_flag.values(), *self._positionals)}
         for other in others:
             if self._values.pop(other, None) is not None:
-                self._outdated += (f"{labels[other]} has no effect with {labels[name]}",)
+                self._deprecation_warnings += (f"{labels[other]} has no effect with {labels[name]}",)
 
     def _check_exclusive(self, names: Sequence[str]) -> None:
         fields = dict.fromkeys([*self._by_flag.values(), *self._positionals])

@@ -18,13 +18,13 @@ class Table(NamedTuple):
     """A table to print. Cells are escaped on output.
 
     Attributes:
-        heads: the column headers.
-        spare: the headers of the columns to drop on a narrow terminal, the least important first.
+        headers: the column headers.
+        droppable: the headers of the columns to drop on a narrow terminal, the least important first.
     """
 
-    heads: Sequence[str]
+    headers: Sequence[str]
     rows: Sequence[Sequence[str]]
-    spare: Sequence[str] = ()
+    droppable: Sequence[str] = ()
 
 
 class Result(Generic[D]):

@@ -79,9 +79,9 @@ class Session(ABC):
 
     middleware: Sequence[Middleware] = ()
 
-    def __init__(self, command: str, options: CommonOptions, output: Output, *, alone: bool = False) -> None:
+    def __init__(self, command: str, options: CommonOptions, output: Output, *, ends_process: bool = False) -> None:
         self.command = command
-        self.ends_process = alone
+        self.ends_process = ends_process
         self.purpose: str | None = None
         self.new_services: set[str] = set()
         self.options = options
@@ -230,12 +230,12 @@ class Session(ABC):
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
-        from ..middleware.stack import NewProjects
+        from ..middleware.stack import NewProjectMiddleware
         from ..model.operation import Caller
         from ..model.settings import is_sandboxed
         from ..operations import Operations
 
-        middleware = (*self.middleware, self.changes, NewProjects(self._is_project_service))
+        middleware = (*self.middleware, self.changes, NewProjectMiddleware(self._is_project_service))
         if self.ends_process and (name or self.settings.store) == "memory" and self.command not in ("bench", "doctor"):
             from .memory_guard import MemoryWriteGuard
 
@@ -312,7 +312,7 @@ class Session(ABC):
             return None
         from ..operations import make_offline_middleware
 
-        return make_offline_middleware(seconds, serves=self.command in _OFFLINE_COMMANDS)
+        return make_offline_middleware(seconds, is_enabled=self.command in _OFFLINE_COMMANDS)
 
     @property
     def at_terminal(self) -> bool:

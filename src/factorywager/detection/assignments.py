@@ -295,7 +295,7 @@ def _find_on_line(name: str, data: bytes, end: int, stop: int) -> tuple[int, int
     if name.lower() in _PLAIN_NAMES or _CANDIDATE.match(data, end, stop) is None:
         return None
     line = data[end:stop].partition(b"\n")[0]
-    min_appearance = Appearance.DRAWN if _PASSWORDS.search(name) else Appearance.RANDOM
+    min_appearance = Appearance.SHORT_RANDOM if _PASSWORDS.search(name) else Appearance.RANDOM
     words = (found for found in _WORD.finditer(line) if found[0] != b"--type" and not found[0].startswith(b"<"))
     for number, found in enumerate(words):
         word = found[0].decode("utf-8", "replace")

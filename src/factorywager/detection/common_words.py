@@ -46,7 +46,7 @@ _WORD: Final = re.compile(r"[A-Z]?[a-z]{1,14}|[A-Z]{1,15}|[0-9]{1,8}")
 _SETTING: Final = re.compile(r"[A-Za-z]{1,14}(?:[-_./: ,][A-Za-z]{1,14}|[-_./: ,][0-9]{1,4}){0,3}")
 
 
-def is_ordinary(text: str, names: Iterable[str]) -> bool:
+def is_common_word(text: str, names: Iterable[str]) -> bool:
     """Whether a value is an ordinary word, whose origin cannot be determined.
 
     Args:

@@ -19,12 +19,12 @@ from .spelling import is_word, is_wordlike
 
 
 class Appearance(IntEnum):
-    """How much a value looks like a secret, in ascending order. ``DRAWN`` is short but randomly generated."""
+    """How much a value looks like a secret, in ascending order. ``SHORT_RANDOM`` is short but randomly generated."""
 
     NOTHING = 0  # words, code, a template, an example
     WORD = 1  # a word with digits after it, as in weak passwords
     PASSWORD = 2  # short, and no word of a language
-    DRAWN = 3  # short, but randomly generated
+    SHORT_RANDOM = 3  # short, but randomly generated
     RANDOM = 4  # long, and randomly generated
 
 
@@ -142,7 +142,7 @@ def _classify_generated(text: str, bits: float) -> Appearance:
         return Appearance.RANDOM
     is_single_token = _WITHOUT_SEPARATORS.fullmatch(text) is not None and is_wordlike(text) is not True
     return (
-        Appearance.DRAWN
+        Appearance.SHORT_RANDOM
         if is_single_token and len(text) >= _MIN_GENERATED_LENGTH and bits >= _GENERATED_BITS
         else Appearance.PASSWORD
     )

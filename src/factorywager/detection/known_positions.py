@@ -104,7 +104,7 @@ CALLS: Final = (
         "password in a call",
         _marks("onnection onnect mysqli PDO Sequelize ldap_bind ftp_login PlainAuth redentials"),
         r"(?P<arguments>[^()\n]{1,400})",
-        min_appearance=Appearance.DRAWN,
+        min_appearance=Appearance.SHORT_RANDOM,
     ),
     CredentialPosition(
         "key in a call",
@@ -165,14 +165,14 @@ DOCUMENTS: Final = (
         ("user ", "USER "),
         r"[\w.@-]{1,64}[ \t](?P<bare>[^\s]{8,200})(?m:$)",
         before=rf"{_LINE}(?:user|USER) ",
-        min_appearance=Appearance.DRAWN,
+        min_appearance=Appearance.SHORT_RANDOM,
     ),
     CredentialPosition(  # curl's own file
         "password of a login",
         ("user = ", "user="),
         rf"\"?{_LOGIN_NAME}:{_BARE}",
         before=rf"{_LINE}user ?= ?",
-        min_appearance=Appearance.DRAWN,
+        min_appearance=Appearance.SHORT_RANDOM,
     ),
     CredentialPosition(
         "password of a login",
@@ -202,7 +202,7 @@ DOCUMENTS: Final = (
         ('" "', '" * "'),
         r"(?P<bare>[^\s\"]{8,200})\"",
         before=r"(?m:^)\"[\w.@-]{1,64}\" (?:\* )?\"",
-        min_appearance=Appearance.DRAWN,
+        min_appearance=Appearance.SHORT_RANDOM,
     ),
     CredentialPosition("password of a script", ('send "', 'send -- "'), r"(?P<bare>[^\s\"\\]{4,200})\\[rn]\""),
     CredentialPosition(

@@ -314,7 +314,7 @@ def identify_token(text: str) -> TokenKind | None:
     return None
 
 
-def find_all(text: str) -> list[tuple[TokenKind, str]]:
+def find_tokens(text: str) -> list[tuple[TokenKind, str]]:
     """Every credential of a known shape in the text, with its kind, in the text's order."""
     found = [
         (match, token) for token in find_candidate_kinds(text) for match in compile_token_pattern(token).finditer(text)

@@ -5,9 +5,9 @@ and never imports asyncio. ``asynchronous.run`` awaits each on the running loop 
 written once, as ``result = yield from some_flow()`` and ``reply = yield Work(...)``. Start at `request`.
 """
 
-from .lock import Inside, Lock, OneAtATime
+from .lock import Lock, NonReentrantMutex, ReentryGuard
 from .request import Abandonable, Deadline, Flow, Pause, Request, Work
 
 Gate = Lock  # as version 1.3 calls it: stores of other packages may use it
 
-__all__ = ["Abandonable", "Deadline", "Flow", "Inside", "Lock", "OneAtATime", "Pause", "Request", "Work"]
+__all__ = ["Abandonable", "Deadline", "Flow", "Lock", "NonReentrantMutex", "Pause", "ReentryGuard", "Request", "Work"]

@@ -99,7 +99,7 @@ class ForkGuard:
             inside[thread_id] -= 1
 
     @property
-    def outermost(self) -> bool:
+    def is_outermost(self) -> bool:
         """Whether this thread is in a section that is not nested in another."""
         return self._inside.get(get_ident()) == 1
 

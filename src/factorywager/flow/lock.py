@@ -37,7 +37,7 @@ else:
     RLock = type(threading.RLock())
 
 
-class Inside:
+class ReentryGuard:
     """A re-entry guard. Many threads may enter, but entering twice on one thread raises `ConflictError`.
 
     Use::
@@ -59,7 +59,7 @@ class Inside:
         """Reset the state: a new thread in a forked child may reuse the ID of one of the parent's."""
         self._entered: dict[int, RLock] = {}  # each thread's own, which it holds while it is inside
 
-    def once(self) -> RLock:
+    def thread_lock(self) -> RLock:
         """The lock that the calling thread holds while it is inside.
 
         Raises:
@@ -75,17 +75,17 @@ class Inside:
 
     def leave(self) -> None:
         """Leave the guarded section, for callers that cannot use ``with``."""
-        if self.here:
+        if self.is_entered:
             self._entered[threading.get_ident()].release()
 
     @property
-    def here(self) -> bool:
+    def is_entered(self) -> bool:
         """Whether the calling thread is inside."""
         entered = self._entered.get(threading.get_ident())
         return entered is not None and entered._is_owned()
 
 
-class OneAtATime(RLock):
+class NonReentrantMutex(RLock):
     """A mutex for short critical sections. Entering twice on one thread raises `ConflictError`.
 
     Args:
@@ -96,7 +96,7 @@ class OneAtATime(RLock):
 
     __slots__ = ("_what",)
 
-    def __new__(cls, what: str) -> OneAtATime:
+    def __new__(cls, what: str) -> NonReentrantMutex:
         return super().__new__(cls)
 
     def __init__(self, what: str) -> None:
@@ -162,7 +162,7 @@ class Lock:
     def after_fork(self) -> None:
         """Reset the lock: in a forked child, the thread or task that held it no longer exists."""
         self._lock = threading.Lock()
-        self._inside = Inside(self.what)  # the threads that hold it, or wait for it
+        self._reentry_guard = ReentryGuard(self.what)  # the threads that hold it, or wait for it
         self._waiting: dict[AbstractEventLoop, deque[Future[None]]] = {}  # the longest wait first
 
     def acquire(self, deadline: Deadline) -> Request[None]:
@@ -173,7 +173,7 @@ class Lock:
         """Release the lock and wake the next waiting flow."""
         with suppress(RuntimeError):  # not held: this is a forked child, and the parent's flow held it
             self._lock.release()
-        self._inside.leave()
+        self._reentry_guard.leave()
         for loop, waiting in self._waiting.copy().items():  # a copy, because other threads change it
             try:
                 loop.call_soon_threadsafe(_wake_first, waiting)
@@ -204,12 +204,12 @@ class _AcquireRequest(Request[None]):
 
     def perform(self) -> None:
         remaining = self._deadline.remaining()
-        self._owner._inside.once().acquire()
+        self._owner._reentry_guard.thread_lock().acquire()
         try:
             if not self._owner._lock.acquire(timeout=-1 if remaining is None else remaining):
                 raise self._deadline.error(f"{self._owner.what} did not become available", unsent=True)
         except BaseException:
-            self._owner._inside.leave()
+            self._owner._reentry_guard.leave()
             raise
 
     async def perform_async(self) -> None:

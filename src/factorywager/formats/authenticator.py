@@ -26,7 +26,7 @@ name = "authenticator"
 _ENCRYPTED_FILE: Final = re.compile(r"otp_accounts.*\.json\.(?:aes|gpg)|raivo-otp-export.*\.zip")  # andOTP, Raivo
 _URL_LINE: Final = re.compile(r"(?i)(?:QR-Code:)?(?P<url>otpauth(?P<transfer>-migration)?://.*)")  # as zbarimg prints
 _BETWEEN_URLS: Final = re.compile(r",(?=otpauth://)")  # early versions of Ente Auth
-_TRASHED: Final = ValueOrigin("in the trash", outside=True)
+_TRASHED: Final = ValueOrigin("in the trash", is_external=True)
 _UNREAD: Final = "(seed)"  # in the place of a seed that is skipped
 _STRATUM_KINDS: Final = {"1": "hotp", "2": "totp", "4": "steam"}
 _STRATUM_ALGORITHMS: Final = {"0": "SHA1", "1": "SHA256", "2": "SHA512"}
@@ -79,7 +79,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         try:
             url, origin = account.read().write_url(account.issuer, account.account), account.origin
         except CorruptError as error:
-            url, origin = _UNREAD, account.origin or ValueOrigin(error.message, outside=False)
+            url, origin = _UNREAD, account.origin or ValueOrigin(error.message, is_external=False)
         found_values.append(
             FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin)
         )

@@ -23,7 +23,7 @@ _ITEM: Final = re.compile(r"(?:items)?\[([0-9]+)\](?:\.fields\[([0-9]+)\](?=\.va
 _TYPE: Final = re.compile(r"\.fields\[[0-9]+\]\.type\Z")
 _SECRET: Final = re.compile(r"\.(?:notes|login\.password|card\.(?:number|code)|sshKey\.privateKey)\Z|assword\Z")
 _ATTACHMENT: Final = re.compile(r"(?:items)?\[[0-9]+\]\.attachments\[")
-_TRASHED: Final = ValueOrigin("in the trash", outside=True)
+_TRASHED: Final = ValueOrigin("in the trash", is_external=True)
 
 
 def recognizes(file: str) -> bool:

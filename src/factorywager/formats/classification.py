@@ -198,14 +198,14 @@ class Judgement(NamedTuple):
         suspicion: why it is probably a secret; ``None`` if it is not.
         why_not: a few words for what it is instead: ``configuration``, ``a placeholder``, ``a reference of …``; empty
             for what is probably a secret.
-        stays: whether it must stay in its place, because a program that reads it replaces it by something else.
+        must_stay: whether it must stay in its place, because a program that reads it replaces it by something else.
 
     .. versionadded:: 1.4
     """
 
     suspicion: Suspicion | None
     why_not: str = ""
-    stays: bool = False
+    must_stay: bool = False
 
 
 def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
@@ -216,10 +216,10 @@ def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
 
     .. versionadded:: 1.4
     """
-    judgement = judge_value(found.beside or found.key, found.value, secret=found.secret, example=example)
+    judgement = judge_value(found.label or found.key, found.value, secret=found.secret, example=example)
     if found.origin is None:
         return judgement
-    return Judgement(None if found.origin.outside else judgement.suspicion, found.origin.what, stays=True)
+    return Judgement(None if found.origin.is_external else judgement.suspicion, found.origin.what, must_stay=True)
 
 
 def find_suspicion(key: str, value: str) -> Suspicion | None:
@@ -252,7 +252,7 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
         return Judgement(None, "empty")
     what = describe_indirect_value(text)
     if what is not None:
-        return Judgement(None, what, stays=True)
+        return Judgement(None, what, must_stay=True)
     token = identify_token(text)
     if secret is not None and not example and (secret or token is not None):
         return Judgement(Suspicion("the file's format" if token is None else token.name, token))
@@ -264,13 +264,13 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
     return _judge_by_content(key, text, token)
 
 
-def is_value(key: str, value: str) -> bool:
+def is_literal_value(key: str, value: str) -> bool:
     """Whether this is a value, and nothing that stands for one: a reference, an instruction or a placeholder.
 
     .. versionadded:: 1.4
     """
     judgement = judge_value(key, value)
-    return not judgement.stays and judgement.why_not not in ("empty", PLACEHOLDER)
+    return not judgement.must_stay and judgement.why_not not in ("empty", PLACEHOLDER)
 
 
 def rate_randomness(value: str) -> Appearance:
@@ -299,7 +299,7 @@ def _judge_by_content(key: str, text: str, token: TokenKind | None) -> Judgement
     if _PUBLIC_VALUE.fullmatch(text):
         return Judgement(None, "public")
     return (
-        Judgement(None, "made of a variable", stays=True)
+        Judgement(None, "made of a variable", must_stay=True)
         if _substitutes_secret(text)
         else Judgement(None, CONFIGURATION)
     )

@@ -258,7 +258,7 @@ def _span(begin: int, string: str) -> tuple[int, int] | None:
 
 def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     last = lines[-1]
-    places, other_places = (
+    places, overridden_places = (
         tuple(
             document.place(*line.span, _writer(document.text, line.span[1]))
             for line in lines
@@ -270,8 +270,10 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     if document.has_bom and not document.text[: last.span[0] if last.span else 0].count("\n"):
         remarks.append("Node reads the file's byte-order mark as part of this name")
     others = tuple(line.value for line in lines if line.value != last.value)
-    found = FoundValue(last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, others=others)
-    return found._replace(other_places=other_places)
+    found = FoundValue(
+        last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, overridden_values=others
+    )
+    return found._replace(overridden_places=overridden_places)
 
 
 def _writer(text: str, end: int) -> Callable[[str], bytes]:

@@ -24,7 +24,7 @@ _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _SCOPE: Final = re.compile(r"-[glfUxu]+|--(?:global|local|function|universal|export|unexport)?")
 _SAFE: Final = re.compile(r"[A-Za-z0-9_./:@+,-]+")
 _BEFORE_COMMANDS: Final = {"and", "or", "not", "begin", "else", "if", "while", "builtin"}
-_EXPANDED: Final = ValueOrigin("a list, or computed by the shell when the script runs", outside=False)
+_EXPANDED: Final = ValueOrigin("a list, or computed by the shell when the script runs", is_external=False)
 
 
 class _Assignment(NamedTuple):
@@ -68,7 +68,7 @@ def _make_found(document: Document, occurrences: list[_Assignment]) -> FoundValu
         tuple(document.place(each.begin, each.end, _write_value) for each in same if last.is_literal),
         describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences)),
         origin=None if last.is_literal else _EXPANDED,
-        others=tuple(each.value for each in occurrences if each.value != last.value),
+        overridden_values=tuple(each.value for each in occurrences if each.value != last.value),
     )
 
 

@@ -27,13 +27,13 @@ class ValueOrigin(NamedTuple):
 
     Attributes:
         what: a short description, such as ``made of ${HOME}, which this file does not set``.
-        outside: whether all or part of the value comes from outside the file.
+        is_external: whether all or part of the value comes from outside the file.
 
     .. versionadded:: 1.4
     """
 
     what: str
-    outside: bool
+    is_external: bool
 
 
 class ValueOwner(NamedTuple):
@@ -56,16 +56,16 @@ class FoundValue(NamedTuple):
         places: every place where it is written; empty if the file cannot be rewritten in place (a KeePass database).
         remarks: warnings to show before the value is imported. They never contain a value.
         secret: whether the format defines the value as a secret; ``None`` if the format does not say.
-        beside: a name next to the value, as in ``- NAME=value``; ``None`` if only the key names it.
+        label: a name next to the value, as in ``- NAME=value``; ``None`` if only the key names it.
         origin: see `ValueOrigin`; ``None`` if the file contains the value literally.
-        others: the values of duplicate lines that this one overrides. They stay in the file.
-        other_places: the places of ``others``, in a ``.env`` file.
+        overridden_values: the values of duplicate lines that this one overrides. They stay in the file.
+        overridden_places: the places of ``overridden_values``, in a ``.env`` file.
         owner: the entry that the value belongs to, if the file's tool has services, too.
         title: a more descriptive entry name: ``GitHub.password`` for ``items[3].login.password``.
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
 
     .. versionchanged:: 1.4
-        `secret`, `beside`, `origin`, `others`, `other_places`, `owner` and `title` are new.
+        `secret`, `label`, `origin`, `overridden_values`, `overridden_places`, `owner` and `title` are new.
     """
 
     key: str
@@ -74,12 +74,12 @@ class FoundValue(NamedTuple):
     places: tuple[Slot, ...] = ()
     remarks: tuple[str, ...] = ()
     secret: bool | None = None
-    beside: str | None = None
+    label: str | None = None
     origin: ValueOrigin | None = None
-    others: tuple[str, ...] = ()
+    overridden_values: tuple[str, ...] = ()
     owner: ValueOwner | None = None
     title: str | None = None
-    other_places: tuple[Slot, ...] = ()
+    overridden_places: tuple[Slot, ...] = ()
     short_title: str | None = None
 
     def __repr__(self) -> str:

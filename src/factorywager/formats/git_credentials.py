@@ -66,7 +66,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     )
     others = tuple(line.password for line in lines if line.password != first.password)
     return FoundValue(
-        first.key, first.password, document.line(first.begin), places, remarks, secret=True, others=others
+        first.key, first.password, document.line(first.begin), places, remarks, secret=True, overridden_values=others
     )
 
 

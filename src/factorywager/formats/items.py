@@ -17,12 +17,12 @@ from .nested import make_unique_paths
 from .one_time import OneTimeCodes
 
 MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
-MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", outside=True)
+MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", is_external=True)
 
 _LARGE: Final = ValueOrigin(
-    f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", outside=True
+    f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", is_external=True
 )
-_BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", outside=True)
+_BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", is_external=True)
 _UNREAD: Final = "(attachment)"  # in the place of its content, because empty values are not reported
 
 # Labels of fields, as `fold_label` returns them.

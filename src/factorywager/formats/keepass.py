@@ -30,10 +30,10 @@ _MIN_MEMORY: Final = 8 << 10  # bytes; the least that Argon2 uses (RFC 9106: 8 K
 _MAX_ROUNDS: Final = 50_000_000  # of AES; a second is some millions
 _SIGNATURE: Final = b"\x03\xd9\xa2\x9a\x67\xfb\x4b\xb5"  # 0x9AA2D903 0xB54BFB67, little-endian (KDBX's specification)
 
-_RECYCLED: Final = ValueOrigin("in the recycle bin", outside=True)
-_OLD: Final = ValueOrigin("a previous version", outside=True)
-_GROUP_NOTES: Final = ValueOrigin("the notes of a group", outside=True)
-_EMPTY: Final = ValueOrigin("refers to an empty KeePass field", outside=True)
+_RECYCLED: Final = ValueOrigin("in the recycle bin", is_external=True)
+_OLD: Final = ValueOrigin("a previous version", is_external=True)
+_GROUP_NOTES: Final = ValueOrigin("the notes of a group", is_external=True)
+_EMPTY: Final = ValueOrigin("refers to an empty KeePass field", is_external=True)
 _RESOLVED: Final = "KeePass references and placeholders are replaced by their current values"
 _FORMER: Final = "former"
 
@@ -237,7 +237,7 @@ def _resolve(found: FoundValue, label: str, entry: EntryFields, placeholders: Ke
     try:
         resolved = found._replace(value=placeholders.resolve_field(entry, label))
     except UnresolvedError as error:
-        return found._replace(origin=ValueOrigin(str(error), outside=False))
+        return found._replace(origin=ValueOrigin(str(error), is_external=False))
     if not resolved.value:
         return found._replace(origin=_EMPTY)
     if is_seed(label):

@@ -18,10 +18,10 @@ from typing import Final
 from .found import FoundValue, Slot, ValueOrigin
 
 _OBJECT: Final = re.compile(r"(\[[0-9]+\]\.)?(items\[[0-9]+\]\.)?")  # of a file with several documents, of a List
-_OBJECT_KIND: Final = ValueOrigin("identifies the kind of Kubernetes object", outside=True)
-_NO_TEXT: Final = ValueOrigin("binary data in base64, which cannot be replaced with text", outside=False)
-_JSON_ONLY: Final = ValueOrigin("Kubernetes accepts only JSON in this type of Secret", outside=False)
-_SEALED: Final = ValueOrigin("encrypted by Sealed Secrets", outside=True)
+_OBJECT_KIND: Final = ValueOrigin("identifies the kind of Kubernetes object", is_external=True)
+_NO_TEXT: Final = ValueOrigin("binary data in base64, which cannot be replaced with text", is_external=False)
+_JSON_ONLY: Final = ValueOrigin("Kubernetes accepts only JSON in this type of Secret", is_external=False)
+_SEALED: Final = ValueOrigin("encrypted by Sealed Secrets", is_external=True)
 _JSON_TYPES: Final = ("kubernetes.io/dockerconfigjson", "kubernetes.io/dockercfg")
 # kinds that only refer to a secret, in members that sound like the secret's own
 _REFERENCE_KINDS: Final = (

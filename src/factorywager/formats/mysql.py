@@ -65,7 +65,13 @@ def _make_found(raw: bytes, options: list[_Option]) -> FoundValue:
     remarks = describe_duplicates(lines, "the last one is used", alike=len(same) == len(options))
     others = tuple(option.value for option in options if option.value != last.value)
     return FoundValue(
-        last.key, last.value, lines[-1], places, remarks, secret=_is_password(last.key) or None, others=others
+        last.key,
+        last.value,
+        lines[-1],
+        places,
+        remarks,
+        secret=_is_password(last.key) or None,
+        overridden_values=others,
     )
 
 

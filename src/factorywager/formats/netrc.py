@@ -81,7 +81,9 @@ def _make_found(document: Document, key: str, tokens: list[_Token]) -> FoundValu
     places = tuple(document.place(token.begin, token.end, _write) for token in same)
     all_remarks = (*remarks, *_describe_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
-    return FoundValue(key, last.text, document.line(last.begin), places, all_remarks, secret=is_password, others=others)
+    return FoundValue(
+        key, last.text, document.line(last.begin), places, all_remarks, secret=is_password, overridden_values=others
+    )
 
 
 def _describe_dialects(document: Document, token: _Token) -> Iterator[str]:

@@ -96,7 +96,7 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
         if names:
             remarks.append(f"the value contains {describe_variables(names)} {status}")
     origin = (
-        ValueOrigin(f"built from {describe_variables(variables)} in the environment", outside=True)
+        ValueOrigin(f"built from {describe_variables(variables)} in the environment", is_external=True)
         if variables
         else None
     )
@@ -106,7 +106,7 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
     secret = True if _SECRET.search(last.path[-1] if isinstance(last.path[-1], str) else "") else None
     others = tuple(_expand_variables(line.raw, environment) for line in lines if line.raw != last.raw)
     line = document.line(last.begin)
-    return FoundValue(key, value, line, places, tuple(remarks), secret=secret, origin=origin, others=others)
+    return FoundValue(key, value, line, places, tuple(remarks), secret=secret, origin=origin, overridden_values=others)
 
 
 def _values(document: Document, environment: Mapping[str, str]) -> dict[str, str]:

@@ -29,7 +29,7 @@ _MAX_EXPORT_SIZE: Final = (
 _ACTIVE: Final = "active"
 _ARCHIVED: Final = "archived"
 _FORMER: Final = "former"
-_OLD: Final = ValueOrigin("a previous password", outside=True)
+_OLD: Final = ValueOrigin("a previous password", is_external=True)
 
 
 def recognizes(file: str) -> bool:
@@ -74,7 +74,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
     for state, state_items in items.items():
         prefix = () if state == _ACTIVE else (state,)
-        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", outside=True)
+        origin = None if state in (_ACTIVE, _ARCHIVED) else ValueOrigin(f"the item is {state}", is_external=True)
         start, accounts = len(found_values), dict[KeyPath, str]()
         for title, item in zip(
             make_unique_paths(get_str(get_dict(item, "overview"), "title") for item in state_items),

@@ -64,7 +64,7 @@ def _make_found(document: Document, settings: list[_Setting]) -> FoundValue:
     is_secret = first.key.endswith(tuple(f".{entry}" for entry in _SECRETS)) or None
     others = tuple(entry.value for entry in settings if entry.value != first.value)
     return FoundValue(
-        first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, others=others
+        first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, overridden_values=others
     )
 
 

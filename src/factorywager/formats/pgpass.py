@@ -56,7 +56,13 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     remarks = describe_duplicates(numbers, _FIRST, alike=len(places) == len(lines))
     others = tuple(line.password for line in lines if line.password != first.password)
     return FoundValue(
-        first.account, first.password, document.line(first.begin), places, remarks, secret=True, others=others
+        first.account,
+        first.password,
+        document.line(first.begin),
+        places,
+        remarks,
+        secret=True,
+        overridden_values=others,
     )
 
 

@@ -154,7 +154,7 @@ class SelectedFieldsFormat:
 
     def _has(self, found: FoundValue) -> bool:
         last = _LAST.search(found.key)
-        names = (found.key, found.beside or "", last[0].strip('"') if last else "")
+        names = (found.key, found.label or "", last[0].strip('"') if last else "")
         return not self._names.isdisjoint(map(str.casefold, names))
 
 

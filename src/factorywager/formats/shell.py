@@ -46,7 +46,7 @@ _SAFE: Final = re.compile(r"[A-Za-z0-9_./:@%+,-]*")
 _BEFORE_COMMANDS: Final = {"then", "do", "else", "elif", "if", "while", "until", "{", "!", "time"}
 _SETTERS: Final = {"export", "declare", "typeset", "readonly", "local"}
 
-_COMPUTED: Final = ValueOrigin("computed by the shell when the script runs", outside=False)
+_COMPUTED: Final = ValueOrigin("computed by the shell when the script runs", is_external=False)
 _HINT: Final = (
     "source the script, then read its variables from the environment: fw secret migrate --from-env --only NAME"
 )
@@ -111,7 +111,7 @@ def _make_found(document: Document, occurrences: list[_Word], *, is_used: bool) 
         () if last.is_computed else tuple(document.place(word.value_begin, word.end, _write) for word in same),
         tuple(remarks),
         origin=_COMPUTED if last.is_computed else None,
-        others=tuple(word.value for word in occurrences if word.value != last.value),
+        overridden_values=tuple(word.value for word in occurrences if word.value != last.value),
     )
 
 

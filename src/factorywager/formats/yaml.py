@@ -101,7 +101,7 @@ def make_found_values(
     found_values = []
     for key, occurrences in leaves_by_key.items():
         found, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNKNOWN)
-        found_values.append(found._replace(beside=found.beside or field.name, secret=field.secret))
+        found_values.append(found._replace(label=found.label or field.name, secret=field.secret))
     return found_values
 
 
@@ -110,14 +110,14 @@ def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> Fo
     lines = (document.line(leaf.begin) for leaf in occurrences)
     alike = all(leaf.value == last.value for leaf in occurrences)
     remarks = [*describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
-    origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", outside=True)
+    origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", is_external=True)
     found = FoundValue(
         key,
         last.value,
         document.line(last.begin),
-        beside=last.name,
+        label=last.name,
         origin=origin,
-        others=tuple(leaf.value for leaf in occurrences if leaf.value != last.value),
+        overridden_values=tuple(leaf.value for leaf in occurrences if leaf.value != last.value),
     )
     if last.alias_of is not None:
         remarks.append("the value is a YAML alias and changes with its anchor")

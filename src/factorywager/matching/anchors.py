@@ -39,7 +39,7 @@ class SearchPattern(NamedTuple):
     """
 
     text: bytes
-    either_case: bool = False
+    ignores_case: bool = False
     regex: str = ""
 
     @property
@@ -52,33 +52,33 @@ class Anchor(NamedTuple):
     """A search pattern, and where it ends within its form.
 
     Attributes:
-        until: the offset in the form at which the pattern's part of it ends.
+        end_offset: the offset in the form at which the pattern's part of it ends.
         overhang: the number of bytes that the pattern matches after that offset.
     """
 
     pattern: SearchPattern
-    until: int
+    end_offset: int
     overhang: int = 0
 
 
 def iter_anchors(form: EncodedForm) -> Iterator[Anchor]:
     """Yield search patterns for a form: wherever the form occurs, at least one of them does."""
-    return _MAKERS[form.manner](form)
+    return _MAKERS[form.mode](form)
 
 
-def iter_heads(form: EncodedForm) -> Iterator[bytes]:
+def iter_anchor_prefixes(form: EncodedForm) -> Iterator[bytes]:
     """Yield a lower-case prefix (five or three bytes) of each anchor: data with none cannot hold the form.
 
     A form of which no three bytes are certain has the empty head.
     """
-    if form.manner is MatchMode.TEXT and _longest_run(form.text)[1] < _SHORT_RUN:
+    if form.mode is MatchMode.TEXT and _longest_run(form.text)[1] < _SHORT_RUN:
         units = split_characters(form.text)
         begin, end = _window(units)
         part = b"".join(units[begin:end])
         at, size = _longest_run(part)
         yield part[at : at + HEADS[1]].lower() if size >= HEADS[1] else b""
         return
-    for anchor in _MAKERS[form.manner](form):
+    for anchor in _MAKERS[form.mode](form):
         text = anchor.pattern.text
         size = len(text)
         yield text[: HEADS[0] if size >= HEADS[0] else HEADS[1] if size >= HEADS[1] else 0].lower()
@@ -153,7 +153,7 @@ def _anchor_numbers(form: EncodedForm) -> Iterator[Anchor]:
     size = len(form.text)
     count = max(1, min(size - 2, _MAX_NUMBERS))
     begin = (size - count) // 2
-    as_number = b"%03o" if form.manner is MatchMode.OCTAL else b"%d"
+    as_number = b"%03o" if form.mode is MatchMode.OCTAL else b"%d"
     written = form.separator.join(as_number % byte for byte in form.text[begin : begin + count])
     yield Anchor(SearchPattern(form.separator + written + form.separator), begin + count)
 
@@ -187,7 +187,7 @@ def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
 
 def survives_line_breaks(form: EncodedForm) -> bool:
     """Whether a line that is broken anywhere leaves a piece whole: the ends of lines need not be searched for."""
-    return form.manner is not MatchMode.TEXT or _longest_run(form.text)[1] >= _UNBROKEN
+    return form.mode is not MatchMode.TEXT or _longest_run(form.text)[1] >= _UNBROKEN
 
 
 def _one_of(text: bytes, byte: int) -> str:

@@ -63,7 +63,7 @@ class IdenticalCopies:
         self._begins = [begin]
         self.end = end
 
-    def has(self, view: memoryview, at: int) -> bool:
+    def record_copy(self, view: memoryview, at: int) -> bool:
         """Whether there is another identical copy around a position. If so, record it."""
         text = self._text
         low = at - self._position_offset

@@ -253,7 +253,7 @@ def _is_secret(assignment: Assignment) -> bool:
         is_other = assignment.value.startswith("-") or UUID.fullmatch(assignment.value) is not None
         return appearance is Appearance.RANDOM and _ends_in_secret_word(assignment.name) and not is_other
     if not _ends_in_secret_word(assignment.name):
-        return appearance >= Appearance.DRAWN and not _HEX.fullmatch(assignment.value)
+        return appearance >= Appearance.SHORT_RANDOM and not _HEX.fullmatch(assignment.value)
     if _PASSWORDS.search(assignment.name) is None:
         return appearance >= Appearance.PASSWORD and len(assignment.value) >= 8
     return appearance > Appearance.NOTHING

@@ -73,7 +73,7 @@ class EncodedForm(NamedTuple):
 
     kind: str
     text: bytes
-    manner: MatchMode
+    mode: MatchMode
     separator: bytes = b""
 
 

@@ -42,7 +42,7 @@ class FoundLogin(NamedTuple):
         path: the database, as in a URL: ``/shop``.
         tls_options: every option that may be about TLS, as the text spells it, and libpq's ``service``.
         is_certain: whether the text can hardly be anything else; a password may have a colon, too.
-        put: returns the whole text with a different login here; ``None`` keeps the user.
+        replace: returns the whole text with a different login here; ``None`` keeps the user.
     """
 
     name: str
@@ -52,7 +52,7 @@ class FoundLogin(NamedTuple):
     path: str
     tls_options: tuple[tuple[str, str], ...]
     is_certain: bool
-    put: Callable[[Login], str]
+    replace: Callable[[Login], str]
 
     def __repr__(self) -> str:
         return f"FoundLogin({self.name!r})"
@@ -129,14 +129,14 @@ def replace_login(text: str, before: Login, replacement: Login) -> str:
         found_login = next((each for each in found if each.has(before) and not each.has(replacement)), None)
         if found_login is None:
             break
-        text = found_login.put(Login(user, replacement.password))
+        text = found_login.replace(Login(user, replacement.password))
     others = {found_login.name for found_login in found}
     while before.password != replacement.password:
         alone = (part for part in parts if part.is_secret and part.text == before.password and part.name not in others)
         part = next(alone, None)
         if part is None:
             break
-        text = part.put(replacement.password)
+        text = part.replace(replacement.password)
         parts = find_secret_parts(text, public=True)
     return text
 
@@ -235,10 +235,10 @@ def _with_port(host: str, port: str) -> str:
 
 
 def _put(password: SecretPart, user: SecretPart | None, login: Login) -> str:
-    text = password.put(login.password)
+    text = password.replace(login.password)
     if login.user is None or user is None or user.text == login.user:
         return text
     user_parts = (
         part for part in find_secret_parts(text, public=True) if (part.name, part.text) == (user.name, user.text)
     )
-    return next(user_parts).put(login.user)
+    return next(user_parts).replace(login.user)

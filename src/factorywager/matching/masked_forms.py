@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Final, NamedTuple
 
-from ..detection.common_words import is_ordinary
+from ..detection.common_words import is_common_word
 from ..detection.tokens import TOKENS
 from .anchors import Anchor, SearchPattern, iter_anchors
 from .comparison import BASES, make_matcher
@@ -41,7 +41,7 @@ class MaskedForm(NamedTuple):
         name: the name of the value in the mask.
         public_length: the number of bytes at its beginning that are not secret; 0 for a word.
         is_word: whether it is hidden only where no letter, digit or underscore stands beside it.
-        manner: the way to compare it with the data.
+        mode: the way to compare it with the data.
         separator: the text between the numbers of its bytes.
         codec: for UTF-16, its name with the byte order.
     """
@@ -50,28 +50,28 @@ class MaskedForm(NamedTuple):
     name: str
     public_length: int = 0
     is_word: bool = False
-    manner: MatchMode = MatchMode.EXACT
+    mode: MatchMode = MatchMode.EXACT
     separator: bytes = b""
     codec: str = ""
 
     def anchors(self) -> Iterator[Anchor]:
         """Pieces that the engine looks for: wherever the form occurs, so does one of them."""
-        if self.manner is MatchMode.EXACT:
+        if self.mode is MatchMode.EXACT:
             yield Anchor(SearchPattern(self.text), len(self.text))
             return
-        for each in iter_anchors(EncodedForm("", self.text, self.manner, self.separator)):
+        for each in iter_anchors(EncodedForm("", self.text, self.mode, self.separator)):
             text = each.pattern.text
-            if self.manner is MatchMode.TEXT and _TWO_HALVES.fullmatch(text) and not each.pattern.regex:
+            if self.mode is MatchMode.TEXT and _TWO_HALVES.fullmatch(text) and not each.pattern.regex:
                 half = len(text) // 2  # a broken line, or a colour, leaves one of them whole
-                yield Anchor(SearchPattern(text[:half]), each.until - len(text) + half)
-                yield Anchor(SearchPattern(text[half:]), each.until)
+                yield Anchor(SearchPattern(text[:half]), each.end_offset - len(text) + half)
+                yield Anchor(SearchPattern(text[half:]), each.end_offset)
             else:
                 yield each
 
     def heads(self) -> set[bytes]:
         """The first `HEAD` bytes of the form, in each way in which they are written."""
         text, separator = self.text, self.separator
-        match self.manner:
+        match self.mode:
             case MatchMode.DIGITS:
                 digits = text[:HEAD].hex("?")
                 return {each.encode().replace(b"?", separator)[:HEAD] for each in (digits, digits.upper())}
@@ -87,25 +87,25 @@ class MaskedForm(NamedTuple):
     def max_length(self) -> int:
         """The largest number of bytes that the form takes in the data."""
         size = len(self.text)
-        match self.manner:
+        match self.mode:
             case MatchMode.EXACT:
                 return size
             case MatchMode.TEXT:
                 return size + _PER_ESCAPE * (size - sum(map(len, re.findall(rb"[A-Za-z0-9]+", self.text))))
             case MatchMode.DIGITS | MatchMode.NUMBERS | MatchMode.OCTAL:
-                return size * (len(self.separator) + (2 if self.manner is MatchMode.DIGITS else 3))
+                return size * (len(self.separator) + (2 if self.mode is MatchMode.DIGITS else 3))
         return size + _PER_LINE * (1 + size // 60)
 
     def match_partial(self, data: bytes, at: int) -> int | None:
         """The number of secret bytes from a position to the end of the data, if the form may begin there."""
         size = len(data) - at
-        if self.manner is MatchMode.EXACT:
+        if self.mode is MatchMode.EXACT:
             is_prefix = size < len(self.text) + self.is_word and self.text.startswith(data[at:])
             return size - self.public_length if is_prefix else None
-        matcher = make_matcher(self.text, self.manner)
+        matcher = make_matcher(self.text, self.mode)
         if matcher.match_forward(data, at, 0) is not None or matcher.partial_length is None:
             return None
-        return size if self.manner in BASES else matcher.partial_length - self.public_length
+        return size if self.mode in BASES else matcher.partial_length - self.public_length
 
 
 def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
@@ -119,14 +119,14 @@ def list_masked_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     for name, value in (*values.items(), *parts):
         if len(value.strip()) >= MIN_MASKED_LENGTH:
             for each in _forms(name, value):
-                found.setdefault((each.text, each.manner, each.separator), each)
+                found.setdefault((each.text, each.mode, each.separator), each)
     return list(found.values())
 
 
 def _parts(name: str, value: bytes) -> Iterator[bytes]:
     """The secrets within a value, but for ordinary words, which would hide half a log."""
     for part in find_secret_parts(value.decode("utf-8", "surrogateescape")):
-        if not is_ordinary(part.text, [name]):
+        if not is_common_word(part.text, [name]):
             yield part.text.encode("utf-8", "replace")
 
 
@@ -162,7 +162,7 @@ def _list_utf_16_forms(name: str, value: bytes) -> Iterator[MaskedForm]:
 
 def _text(name: str, text: bytes) -> MaskedForm:
     public = _PUBLIC.match(text)
-    return MaskedForm(text, name, public.end() if public else 0, manner=MatchMode.TEXT)
+    return MaskedForm(text, name, public.end() if public else 0, mode=MatchMode.TEXT)
 
 
 def _list_escaped(text: bytes) -> set[bytes]:

@@ -60,19 +60,19 @@ class PurePythonFinder:
         self._long: list[_Text] = []
         self._short: list[_Text] = []
         self._expressions = []
-        for number, (text, either_case, written) in enumerate(pieces):
+        for number, (text, ignores_case, written) in enumerate(pieces):
             if written:
                 self._expressions.append((number, text, re.compile(b"(?=(" + written.encode() + b"))", re.DOTALL)))
             else:
-                each = (number, text.lower() if either_case else text, either_case)
+                each = (number, text.lower() if ignores_case else text, ignores_case)
                 (self._long if len(text) >= _GRAM + _STEP - 1 else self._short).append(each)
         self._grams: dict[bytes, list[_Text]] | None = None
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         lower = data.lower()
         found = []
-        for number, text, either_case in (*self._find_candidates(lower), *self._short):
-            haystack = lower if either_case else data
+        for number, text, ignores_case in (*self._find_candidates(lower), *self._short):
+            haystack = lower if ignores_case else data
             at = haystack.find(text)
             while at >= 0:
                 found.append((number, at + len(text)))
@@ -195,7 +195,7 @@ class Masker:
         keeps_utf_16: whether the mask of a value in UTF-16 is in UTF-16 too, so that the stream stays readable.
 
     Attributes:
-        hidden: the number of times that a value of each name was hidden.
+        masked_counts: the number of times that a value of each name was hidden.
 
     .. versionadded:: 1.4
     """
@@ -209,7 +209,7 @@ class Masker:
         keeps_utf_16: bool = False,
     ) -> None:
         self._keeps_utf_16 = keeps_utf_16
-        self.hidden: Counter[str] = Counter()
+        self.masked_counts: Counter[str] = Counter()
         self._mask = mask
         by_piece: dict[SearchPattern, list[tuple[MaskedForm, Anchor]]] = {}
         self._by_head: dict[bytes, list[MaskedForm]] = {}
@@ -236,7 +236,7 @@ class Masker:
         self._masked = 0  # bytes of it that the last mask hides
 
     @property
-    def holds(self) -> bool:
+    def has_buffered(self) -> bool:
         """Whether bytes are held back until more data arrives."""
         return self._written < len(self._held)
 
@@ -297,7 +297,7 @@ class Masker:
                     out.append(view[at : span.begin])
                 mask = self._mask(span.name)
                 out.append(mask.decode(errors="replace").encode(span.codec) if span.codec else mask)
-                self.hidden[span.name] += 1
+                self.masked_counts[span.name] += 1
             elif span.codec and span.end > masked and (span.end - masked) % 2:
                 out.append(b"\0")  # the other byte order matches one byte later; the rest must stay aligned
             if span.keeps_styles:
@@ -327,7 +327,7 @@ class Masker:
         with memoryview(data) as view:
             for number, end in self._find(data):
                 for form, anchor in self._anchors[number]:
-                    place = match_form(view, form.text, form.manner, anchor.until, end - anchor.overhang)
+                    place = match_form(view, form.text, form.mode, anchor.end_offset, end - anchor.overhang)
                     if place is None:
                         continue
                     if form.is_word and not _is_whole_word(data, before, place.begin, place.end, ended=ended):

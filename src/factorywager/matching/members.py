@@ -66,12 +66,12 @@ class ValueMembers(NamedTuple):
     Attributes:
         values: its values.
         is_certain: whether the text can hardly be anything else; a password may have a colon, too.
-        put: returns the text with a different value in the place of one of these.
+        replace: returns the text with a different value in the place of one of these.
     """
 
     values: list[FoundValue]
     is_certain: bool
-    put: Callable[[FoundValue, str], str]
+    replace: Callable[[FoundValue, str], str]
 
 
 def parse_members(text: str) -> ValueMembers | None:

@@ -41,7 +41,7 @@ class SecretPart(NamedTuple):
         name: as the text names it: ``password``, ``users[0].user.token``.
         text: the secret itself, without quotes and escapes.
         begin, end: the bytes of the text in UTF-8 where it is written; of what stands within a member, that member's.
-        put: returns the whole text with a new secret here, written as this place requires.  Every other byte stays
+        replace: returns the whole text with a new secret here, written as this place requires.  Every other byte stays
             as it is, and the result is read again.  Raises an `ArgumentValueError` if the place cannot hold it.
         is_secret: false only for values that `find_secret_parts` returns because of ``public``.
         is_certain: whether the text around it almost certainly has parts.
@@ -51,7 +51,7 @@ class SecretPart(NamedTuple):
     text: str
     begin: int
     end: int
-    put: Callable[[str], str]
+    replace: Callable[[str], str]
     is_secret: bool = True
     is_certain: bool = True
 
@@ -111,16 +111,16 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
     found = [
         part
         for member in members.values
-        for part in _find_in_member(member, partial(members.put, member), depth, public)
+        for part in _find_in_member(member, partial(members.replace, member), depth, public)
     ]
     if not members.is_certain:
         found = [part._replace(is_certain=False) for part in found]
     return found, members.is_certain
 
 
-def _find_in_member(found: FoundValue, put: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
+def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
     """The secrets within one value of a text, or that value itself."""
-    if not found.places or (found.origin is not None and found.origin.outside):
+    if not found.places or (found.origin is not None and found.origin.is_external):
         return
     begin, end, _ = found.places[0]
     is_secret = _is_secret(found)
@@ -136,27 +136,27 @@ def _find_in_member(found: FoundValue, put: Callable[[str], str], depth: int, pu
         full_name = ".".join(filter(None, (name, part.name)))
         is_part_secret = part.is_secret and (is_secret or is_fully_parsed)
         yield SecretPart(
-            full_name, part.text, begin, end, partial(_put_within, put, part), is_part_secret, part.is_certain
+            full_name, part.text, begin, end, partial(_replace_within, replace, part), is_part_secret, part.is_certain
         )
     if not is_fully_parsed:
-        yield SecretPart(name, found.value, begin, end, put, is_secret)
+        yield SecretPart(name, found.value, begin, end, replace, is_secret)
     elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
-        yield SecretPart(name, found.value, begin, end, put, False)
+        yield SecretPart(name, found.value, begin, end, replace, False)
 
 
 def _is_address(found: FoundValue) -> bool:
     return _HOST_NAME.search(found.key) is not None and _HOSTS.fullmatch(found.value) is not None
 
 
-def _put_within(put: Callable[[str], str], part: SecretPart, new: str) -> str:
-    return put(part.put(new))
+def _replace_within(replace: Callable[[str], str], part: SecretPart, new: str) -> str:
+    return replace(part.replace(new))
 
 
 def _is_secret(found: FoundValue) -> bool:
     text = found.value.strip()
     if text.lower() in _SWITCHES:
         return False
-    name_verdict = classify_name(found.beside or found.key, text)
+    name_verdict = classify_name(found.label or found.key, text)
     if found.secret is not None and not (
         found.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(found.key)
     ):

@@ -82,10 +82,10 @@ def _sample(size: int) -> tuple[list[str], list[bool], bytes, set[tuple[int, int
     """Different expressions, a text with a match of each, and where each one ends there."""
     expressions, ignores_case, parts, expected = [], [], [], set()
     for number in range(size):
-        expression, either_case, match = _ALTERNATIVE if number == len(_KINDS) else _KINDS[number % len(_KINDS)]
+        expression, is_caseless, match = _ALTERNATIVE if number == len(_KINDS) else _KINDS[number % len(_KINDS)]
         mark = b"<%d>" % number  # distinguishes it from the others of its kind
         expressions.append(expression + "".join(f"\\x{byte:02x}" for byte in mark))
-        ignores_case.append(either_case)
+        ignores_case.append(is_caseless)
         parts.append((b" " * (number % 7) + match + mark).ljust(_WIDTH, b"."))
         expected.add((number, number * _WIDTH + number % 7 + len(match) + len(mark)))
     return expressions, ignores_case, b"".join(parts), expected

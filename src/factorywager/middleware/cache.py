@@ -21,7 +21,7 @@ from os import getpid
 from time import monotonic
 from typing import TYPE_CHECKING, Any, cast
 
-from ..flow import Flow, Lock, OneAtATime, forks
+from ..flow import Flow, Lock, NonReentrantMutex, forks
 from ..flow.request import MAX_TIMEOUT
 from ..model import Ref, Secret
 from ..model.arena import Arena
@@ -99,7 +99,7 @@ class Cache:
         self._stamps: Stamps | None = None
         self._stamp: object = _NEVER
         self._alarm: threading.Timer | None = None
-        self._lock = OneAtATime("the cache")
+        self._lock = NonReentrantMutex("the cache")
         self._starting = Lock("the cache's change watcher")
 
     def lookup(self, key: Any) -> str | None:

@@ -269,7 +269,7 @@ class ChangeLog:
         return result
 
 
-class NewProjects:
+class NewProjectMiddleware:
     """Puts a project's first secret into the vault, if the user has moved the other projects there (`SplitKeyring`).
 
     Args:

@@ -16,7 +16,7 @@ from ..model import Secret
 from ..project import value_files
 from ..project.migrated import notes
 from ..project.migrated.journals import BATCH_NAME, MOVED_NAME
-from ..project.migrated.notes import EntryRecord, FileNote
+from ..project.migrated.notes import EntryRecord, FileRecord
 from ..system.files.exchange import Permissions
 from ..system.files.reading import stat_file
 from . import drafts
@@ -34,7 +34,7 @@ _INODE: Final = "inode"  # of the first file's folder: it survives a move, but n
 PUBLIC_NAMES: Final = (BATCH_NAME, _INODE)  # of `encode_attachments`: they hold no value, and are read without a prompt
 
 
-def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[str, bytes]:
+def encode_attachments(plan: MigrationPlan, files: Sequence[FileRecord]) -> dict[str, bytes]:
     """The plan's `PrecomputedEdit` and the identity of its folder, by the names under which they are kept."""
     attachments = {} if (inode := _read_inode(files[0])) is None else {_INODE: inode}
     if plan.edit is None:
@@ -49,7 +49,7 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileNote]) -> dict[s
     }
 
 
-def read_edit_values(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[dict[str, str] | None]:
+def read_edit_values(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[dict[str, str] | None]:
     """The values of a migration's `PrecomputedEdit`, by entry; ``None`` if it has none."""
     raw = yield from notes.read_attachment(records, journal, _VALUES)
     if raw is None:
@@ -61,13 +61,13 @@ def read_edit_values(records: JournalReader[FileNote], journal: Journal[FileNote
     return values
 
 
-def save_move(writer: JournalWriter[FileNote], journal: Journal[FileNote]) -> Flow[None]:
+def save_move(writer: JournalWriter[FileRecord], journal: Journal[FileRecord]) -> Flow[None]:
     """Write down where the files have moved: once the manifest is gone, nothing else leads there."""
     if moved := journal.items[0].moved:
         yield from writer.save_value(journal, MOVED_NAME, Secret(json.dumps(dict(moved))), is_secret=False)
 
 
-def is_copied_folder(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[bool]:
+def is_copied_folder(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[bool]:
     """Whether the files' new folder is known not to be the original one, which may still be in use elsewhere."""
     if not journal.items[0].moved:
         return False
@@ -75,13 +75,13 @@ def is_copied_folder(records: JournalReader[FileNote], journal: Journal[FileNote
     return inode not in (None, _read_inode(journal.items[0]))
 
 
-def _read_inode(file: FileNote) -> bytes | None:
+def _read_inode(file: FileRecord) -> bytes | None:
     with suppress(OSError):
         return None if file.path is None else b"%d" % os.stat(os.path.dirname(file.path)).st_ino
     return None
 
 
-def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileNote]:
+def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileRecord]:
     """A plan's files.
 
     Args:
@@ -98,7 +98,7 @@ def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -
     fingerprints = plan.fingerprints
     unknown_owner = Permissions(0o600)
     return [
-        FileNote(
+        FileRecord(
             source.given,
             source.path,
             None if source.format is None else source.format.name,
@@ -129,5 +129,5 @@ def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
     for rewrite in plan.rewrites:
         drafts.stat_for_rewrite(rewrite.path)
     paths = {step.source.path for step in plan.steps if step.source.path is not None}
-    found = {path: stat_file(path, value_files.KIND.failures) for path in paths}
+    found = {path: stat_file(path, value_files.KIND.errors) for path in paths}
     return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}

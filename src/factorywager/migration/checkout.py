@@ -17,7 +17,7 @@ from . import drafts
 
 if TYPE_CHECKING:
     from ..operations import Operations
-    from ..project.migrated.notes import FileNote
+    from ..project.migrated.notes import FileRecord
     from ..project.project import Project
     from ..project.resolver import Resolver
     from ..records.journal import Journal
@@ -29,13 +29,13 @@ class Checkout(NamedTuple):
     Attributes:
         folder: that of the nearest project or app; without one, the folder itself.
         projects: by folder, that project, those above it, and their apps; ``None`` if a manifest cannot be loaded.
-        own: `folder`, and those of its apps.
+        own_folders: `folder`, and those of its apps.
         profiles: those that the user has chosen.
     """
 
     folder: str
     projects: Mapping[str, Project | None]
-    own: Sequence[str]
+    own_folders: Sequence[str]
     profiles: Sequence[str] = ()
 
     def find_home(self, service: str) -> str | None:
@@ -89,7 +89,7 @@ def open_resolver(operations: Operations, project: Project) -> Resolver:
     return Resolver(project, operations, environment=environment, timeout=operations.timeout, allowed=allowed)
 
 
-def find_worktree_users(journal: Journal[FileNote]) -> dict[str, str]:
+def find_worktree_users(journal: Journal[FileRecord]) -> dict[str, str]:
     """The entries of a migration that another git worktree takes from the store, each with that worktree."""
     shared: dict[str, str] = {}
     for file in journal.items:

@@ -53,9 +53,9 @@ def plan_config_write_back(
     Args:
         before: the same file before undoing, with the marks whose restored values are to be replaced too.
     """
-    file = file._replace(marks=[*file.marks, *(() if before is None else before.marks)])
+    file = file._replace(stand_ins=[*file.stand_ins, *(() if before is None else before.stand_ins)])
     found, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
-    for mark in file.marks:
+    for mark in file.stand_ins:
         if mark.is_foreign:
             problems[mark.variable] = describe_foreign_stand_in(mark)
         elif not mark.places or mark.places[0] not in stored:

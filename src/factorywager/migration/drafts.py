@@ -14,7 +14,7 @@ from ..system.files.reading import stat_file
 
 _FAILURES: Final = FileErrors(
     hints={
-        **KIND.failures.hints,
+        **KIND.errors.hints,
         AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
         "group; the file was not changed",
         ConflictError: "run `fw secret migrate --undo`, which leaves this file unchanged, then check the file and try "
@@ -22,7 +22,7 @@ _FAILURES: Final = FileErrors(
         StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )
-_KIND: Final = KIND._replace(failures=_FAILURES)
+_KIND: Final = KIND._replace(errors=_FAILURES)
 
 
 def make_draft(path: str, migration: str, number: int, direction: Literal["new", "old"]) -> FileDraft:
@@ -44,7 +44,7 @@ def stat_for_rewrite(path: str) -> os.stat_result:
         NotFoundError: it is gone.
         ConflictError: it has several names, and under the others it would stay as it is.
     """
-    found = stat_file(path, KIND.failures)
+    found = stat_file(path, KIND.errors)
     if found.st_nlink > 1:
         raise ConflictError(
             f"{path} has {found.st_nlink} hard links, and the other links would keep the secrets",

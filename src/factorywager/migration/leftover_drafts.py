@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..flow import Flow, Work
 from ..project.migrated import notes
-from ..project.migrated.notes import FileNote
+from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal
 from . import drafts
 
@@ -25,8 +25,8 @@ _DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)
 
 
 def clean_up_drafts(
-    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote]
-) -> Flow[Journal[FileNote]]:
+    context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord]
+) -> Flow[Journal[FileRecord]]:
     """Clean up the drafts of a killed process, and record the files that it never changed.
 
     Raises:
@@ -48,7 +48,7 @@ def clean_up_drafts(
     return journal
 
 
-def get_draft_pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, FileDraft]:
+def get_draft_pair(journal: Journal[FileRecord], number: int) -> tuple[FileDraft, FileDraft]:
     """The drafts of a file, forwards and backwards.
 
     Undoing follows a symbolic link that has taken the file's place since.
@@ -61,7 +61,7 @@ def get_draft_pair(journal: Journal[FileNote], number: int) -> tuple[FileDraft, 
     )
 
 
-def make_matchers(fingerprints: Fingerprints, file: FileNote) -> tuple[ContentMatcher, ContentMatcher]:
+def make_matchers(fingerprints: Fingerprints, file: FileRecord) -> tuple[ContentMatcher, ContentMatcher]:
     """Return matchers for a file's content before and after the migration."""
     return (
         lambda raw: fingerprints.matches(file.before, "file", raw),
@@ -69,21 +69,21 @@ def make_matchers(fingerprints: Fingerprints, file: FileNote) -> tuple[ContentMa
     )
 
 
-def list_remaining_drafts(journal: Journal[FileNote]) -> list[str]:
+def list_remaining_drafts(journal: Journal[FileRecord]) -> list[str]:
     """The drafts that are still there; looks at the files' directories."""
     return [
-        draft.at
+        draft.draft_path
         for number, file in enumerate(journal.items)
         if file.path is not None
         for draft in get_draft_pair(journal, number)
-        if os.path.lexists(draft.at)
+        if os.path.lexists(draft.draft_path)
     ]
 
 
-def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileNote]]) -> list[str]:
+def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileRecord]]) -> list[str]:
     """Drafts beside these files that no journal knows: of a migration into another store, or one without records."""
     known = {
-        draft.at
+        draft.draft_path
         for journal in journals
         for number, file in enumerate(journal.items)
         if file.path is not None

@@ -14,12 +14,12 @@ from ..project.value_files import ValueFile
 from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
-    from ..project.migrated.notes import FileNote
+    from ..project.migrated.notes import FileRecord
     from ..records.fingerprints import Fingerprints
 
 
 def merge_original_lines(
-    fingerprints: Fingerprints, file: FileNote, before: bytes, now: bytes, declared: frozenset[str]
+    fingerprints: Fingerprints, file: FileRecord, before: bytes, now: bytes, declared: frozenset[str]
 ) -> bytes | None:
     """The file's current bytes with the values that left it; ``None`` if these would change its current values.
 
@@ -47,7 +47,7 @@ def merge_original_lines(
     return text if _has_all_values(file, before, now, text) else None
 
 
-def _has_all_values(file: FileNote, before: bytes, now: bytes, text: bytes) -> bool:
+def _has_all_values(file: FileRecord, before: bytes, now: bytes, text: bytes) -> bool:
     """Whether a text has each value that is in the file now, and those of the migration that are not."""
     try:
         file_format = registry.by_name(file.format or "")
@@ -62,7 +62,7 @@ def _has_all_values(file: FileNote, before: bytes, now: bytes, text: bytes) -> b
 
 
 def _recompute_rewrite(
-    fingerprints: Fingerprints, file: FileNote, before: bytes, declared: frozenset[str]
+    fingerprints: Fingerprints, file: FileRecord, before: bytes, declared: frozenset[str]
 ) -> FileRewrite | None:
     """The file as the migration changed it; only its fingerprint was kept."""
     try:

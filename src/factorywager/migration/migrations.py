@@ -12,7 +12,7 @@ from ..operations import Operations
 from ..project.manifest_file import ManifestChange
 from ..project.migrated import notes
 from ..project.migrated.journals import complete_journals
-from ..project.migrated.notes import FileNote, FileTreatment
+from ..project.migrated.notes import FileRecord, FileTreatment
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
@@ -39,12 +39,12 @@ class MigrationJob(NamedTuple):
     Attributes:
         service: the destination service.
         force: overwrite entries that hold another value.
-        alternative_service: another service, for the hint of a conflict; see `ProjectServices.other_than`.
+        alternative_service: another service, for the hint of a conflict; see `ProjectServices.find_alternative`.
         provider: the store that references name; ``None`` if it is the one in use without being named.
         declared: the variables that the manifest declares; see `MigrationPlan.declared`.
-        beside: files that the migration also writes.
+        manifest_changes: files that the migration also writes.
         follows_references: whether a reference counts as the value that it stands for.
-        advice: the hint of a conflict, if the service is this project's own.
+        conflict_hint: the hint of a conflict, if the service is this project's own.
         edit: the files' new contents, if the caller computes them; the treatment is `FileTreatment.REPLACE` then.
     """
 
@@ -55,9 +55,9 @@ class MigrationJob(NamedTuple):
     alternative_service: str | None = None
     provider: str | None = None
     declared: frozenset[str] = frozenset()
-    beside: Sequence[ManifestChange] = ()
+    manifest_changes: Sequence[ManifestChange] = ()
     follows_references: bool = False
-    advice: str | None = None
+    conflict_hint: str | None = None
     edit: PrecomputedEdit | None = None
 
 
@@ -82,9 +82,9 @@ class Migrator:
         self._now = now
         self._recorded = recorded
         self._read_back: Operations | None = None
-        self._records: JournalReader[FileNote] | None = None
-        self._writer: JournalWriter[FileNote] | None = None
-        self._journals: dict[str, Journal[FileNote]] | None = None  # by identity
+        self._records: JournalReader[FileRecord] | None = None
+        self._writer: JournalWriter[FileRecord] | None = None
+        self._journals: dict[str, Journal[FileRecord]] | None = None  # by identity
         self._fingerprints: Fingerprints | None = None
 
     # --- read-only ------------------------------------------------------------------------------
@@ -93,7 +93,7 @@ class Migrator:
         """The plan that `migrate` would carry out.  See `plan.make_plan` for its errors."""
         return (yield from self._make_plan(job, (yield from self._read_fingerprints())))
 
-    def list_journals(self) -> Flow[list[Journal[FileNote]]]:
+    def list_journals(self) -> Flow[list[Journal[FileRecord]]]:
         """The migrations that can be undone or are interrupted, the earliest first.
 
         An import has a migration for each app, so they are read only once, and once more when the lock is taken.  From
@@ -129,14 +129,18 @@ class Migrator:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
-            plan, self._operations.name, force=job.force, alternative_service=job.alternative_service, advice=job.advice
+            plan,
+            self._operations.name,
+            force=job.force,
+            alternative_service=job.alternative_service,
+            conflict_hint=job.conflict_hint,
         )
         self._find_superseded((yield from self.list_journals()), plan)
         yield from transaction.check_plan(self._make_context(ignore_progress, job_progress), plan)
 
     def dry_run_undo(
         self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False, state: DryRunState | None = None
-    ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
+    ) -> Flow[tuple[Journal[FileRecord], list[UndoneItem]]]:
         """The result that `undo` would have; raises the errors that it would raise.
 
         Args:
@@ -151,7 +155,7 @@ class Migrator:
 
     def dry_run_resume(
         self, selector: MigrationSelector = ANY_MIGRATION
-    ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
+    ) -> Flow[tuple[Journal[FileRecord], list[UndoneItem]]]:
         """The migration that `resume` would continue; raises its errors, as far as they can be known."""
         journals = yield from self.list_journals()
         journal = _find_interrupted(journals, selector)
@@ -164,7 +168,7 @@ class Migrator:
 
     def dry_run_forget(
         self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False
-    ) -> Flow[list[Journal[FileNote]]]:
+    ) -> Flow[list[Journal[FileRecord]]]:
         """The journals that `forget` would drop; raises the errors that it would raise."""
         return _select_forgettable((yield from self.list_journals()), selector, force=force)
 
@@ -201,7 +205,11 @@ class Migrator:
             planned(plan)
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
-            plan, self._operations.name, force=job.force, alternative_service=job.alternative_service, advice=job.advice
+            plan,
+            self._operations.name,
+            force=job.force,
+            alternative_service=job.alternative_service,
+            conflict_hint=job.conflict_hint,
         )
         if not plan.changes_something:
             return
@@ -219,7 +227,7 @@ class Migrator:
 
     def resume(
         self, selector: MigrationSelector = ANY_MIGRATION, *, progress: OnProgress = ignore_progress
-    ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
+    ) -> Flow[tuple[Journal[FileRecord], list[UndoneItem]]]:
         """Continue the latest interrupted migration or undo; returns its journal and the undone items.
 
         Raises:
@@ -240,7 +248,7 @@ class Migrator:
         force: bool = False,
         keep_shared: bool = True,
         progress: OnProgress = ignore_progress,
-    ) -> Flow[tuple[Journal[FileNote], list[UndoneItem]]]:
+    ) -> Flow[tuple[Journal[FileRecord], list[UndoneItem]]]:
         """Undo the latest of these migrations; returns its journal and the outcome for each file and entry.
 
         Raises:
@@ -257,7 +265,7 @@ class Migrator:
 
     def forget(
         self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False
-    ) -> Flow[list[Journal[FileNote]]]:
+    ) -> Flow[list[Journal[FileRecord]]]:
         """Delete the records of these migrations and the key that encrypted them; returns their journals.
 
         Drafts that an interrupted one left beside its files are cleaned up.
@@ -276,7 +284,7 @@ class Migrator:
             yield from self._writer.drop_and_rekey(forgotten)
         return forgotten
 
-    def acquire_lock(self) -> Flow[list[Journal[FileNote]]]:
+    def acquire_lock(self) -> Flow[list[Journal[FileRecord]]]:
         """Take the lock until `close`, and drop migrations that can no longer be undone; returns the others' journals.
 
         Raises:
@@ -303,7 +311,7 @@ class Migrator:
 
     # --- internals ------------------------------------------------------------------------------
 
-    def _open_records(self) -> Flow[JournalReader[FileNote] | None]:
+    def _open_records(self) -> Flow[JournalReader[FileRecord] | None]:
         """Open the records of the selected store; ``None`` if none are kept."""
         if self._read_back is None:
             store = yield from self._operations.serving(self._operations.terms())
@@ -338,15 +346,15 @@ class Migrator:
             follows_references=job.follows_references,
             edit=job.edit,
         )
-        return plan._replace(beside=job.beside)
+        return plan._replace(manifest_changes=job.manifest_changes)
 
     def _supersede(
         self,
         context: MigrationContext,
-        writer: JournalWriter[FileNote],
-        journals: Sequence[Journal[FileNote]],
+        writer: JournalWriter[FileRecord],
+        journals: Sequence[Journal[FileRecord]],
         plan: MigrationPlan,
-    ) -> Flow[list[Journal[FileNote]]]:
+    ) -> Flow[list[Journal[FileRecord]]]:
         """Let the plan replace migrations that were interrupted before they had changed a file.
 
         Returns:
@@ -364,7 +372,9 @@ class Migrator:
                 superseded.append(done)
         return superseded
 
-    def _find_superseded(self, journals: Sequence[Journal[FileNote]], plan: MigrationPlan) -> list[Journal[FileNote]]:
+    def _find_superseded(
+        self, journals: Sequence[Journal[FileRecord]], plan: MigrationPlan
+    ) -> list[Journal[FileRecord]]:
         """The interrupted migrations of the plan's files, none of which has changed a file.
 
         Raises:
@@ -382,8 +392,8 @@ class Migrator:
 
     def _dry_run_undo(
         self,
-        journal: Journal[FileNote],
-        journals: Sequence[Journal[FileNote]],
+        journal: Journal[FileRecord],
+        journals: Sequence[Journal[FileRecord]],
         dry_run_state: DryRunState,
         *,
         force: bool,
@@ -401,7 +411,7 @@ class Migrator:
 
 
 def _take_over(
-    plan: MigrationPlan, superseded: Sequence[Journal[FileNote]], writer: JournalWriter[FileNote]
+    plan: MigrationPlan, superseded: Sequence[Journal[FileRecord]], writer: JournalWriter[FileRecord]
 ) -> Flow[MigrationPlan]:
     """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
     created = {
@@ -411,16 +421,16 @@ def _take_over(
         step._replace(state="new") if step.state == "unchanged" and step.name in created else step
         for step in plan.steps
     ]
-    files = list(plan.beside)
+    files = list(plan.manifest_changes)
     for journal in reversed(superseded):
         for file in reversed((yield from notes.read_side_files(writer.records, journal))):
             following = next((each for each in files if each.path == file.path), None)
             if following is None or following.before == file.after:
                 files.insert(0, file)
-    return plan._replace(steps=steps, beside=files)
+    return plan._replace(steps=steps, manifest_changes=files)
 
 
-def reject_interrupted(journal: Journal[FileNote]) -> None:
+def reject_interrupted(journal: Journal[FileRecord]) -> None:
     """Reject files that an interrupted migration has begun to change.
 
     Raises:
@@ -438,7 +448,7 @@ def reject_interrupted(journal: Journal[FileNote]) -> None:
     )
 
 
-def _find_interrupted(journals: Sequence[Journal[FileNote]], selector: MigrationSelector) -> Journal[FileNote]:
+def _find_interrupted(journals: Sequence[Journal[FileRecord]], selector: MigrationSelector) -> Journal[FileRecord]:
     """The latest of these migrations that was interrupted."""
     return selector.require(
         [journal for journal in journals if journal.unfinished], "no interrupted migration to resume"
@@ -446,8 +456,8 @@ def _find_interrupted(journals: Sequence[Journal[FileNote]], selector: Migration
 
 
 def _select_forgettable(
-    journals: Sequence[Journal[FileNote]], selector: MigrationSelector, *, force: bool
-) -> list[Journal[FileNote]]:
+    journals: Sequence[Journal[FileRecord]], selector: MigrationSelector, *, force: bool
+) -> list[Journal[FileRecord]]:
     found = selector.require(journals, "no migration to forget") if journals else []
     if not force and any(journal.unfinished for journal in found):
         raise ConflictError(

@@ -14,7 +14,7 @@ from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
 from ..project.location import is_within
 from ..project.migrated import notes
-from ..project.migrated.notes import FileNote, FileTreatment
+from ..project.migrated.notes import FileRecord, FileTreatment
 from ..records.journal import Journal
 from ..system.repositories import list_search_path
 from . import drafts
@@ -22,7 +22,7 @@ from .checkout import Checkout
 from .runs import belongs_to_folder
 
 
-def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dict[str, Mapping[str, str]]:
+def find_moves(journals: Sequence[Journal[FileRecord]], checkout: Checkout) -> dict[str, Mapping[str, str]]:
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
@@ -39,17 +39,17 @@ def find_moves(journals: Sequence[Journal[FileNote]], checkout: Checkout) -> dic
     return found
 
 
-def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start: str) -> list[Journal[FileNote]]:
+def select_own(journals: Sequence[Journal[FileRecord]], checkout: Checkout, start: str) -> list[Journal[FileRecord]]:
     """The migrations of the project around a folder and of its apps, the earliest first."""
-    folders = checkout.own
+    folders = checkout.own_folders
     if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
         written = {os.path.dirname(path) for candidate in journals for path in candidate.items[0].manifests}
         folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
-    def is_inside(journal: Journal[FileNote]) -> bool:
+    def is_inside(journal: Journal[FileRecord]) -> bool:
         return any(is_within(path, folders[0]) for path in notes.list_paths(journal))
 
-    def is_own(journal: Journal[FileNote]) -> bool:
+    def is_own(journal: Journal[FileRecord]) -> bool:
         first = journal.items[0]
         is_here = any(os.path.dirname(path) in folders for path in notes.list_paths(journal))  # the quick way
         if is_here or any(belongs_to_folder(journal, folder) for folder in folders):
@@ -66,7 +66,7 @@ def select_own(journals: Sequence[Journal[FileNote]], checkout: Checkout, start:
     ]
 
 
-def _list_origins(journal: Journal[FileNote]) -> Iterator[str]:
+def _list_origins(journal: Journal[FileRecord]) -> Iterator[str]:
     """The folders in which the project's manifest may have been, the likeliest first."""
     yield from sorted((os.path.dirname(path) for path in journal.items[0].manifests), key=len, reverse=True)
     for path in sorted(notes.list_paths(journal)):
@@ -86,7 +86,7 @@ def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
     return move
 
 
-def _matches_move(journal: Journal[FileNote], move: Mapping[str, str]) -> bool:
+def _matches_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> bool:
     """Whether the migration's files have left their old place, and look like its own at the new one."""
     files = [file for file in journal.items if file.path in move]
     if any(os.path.lexists(file.path or "") for file in files):
@@ -94,7 +94,7 @@ def _matches_move(journal: Journal[FileNote], move: Mapping[str, str]) -> bool:
     return any(_looks_migrated(journal, file, move[file.path or ""]) for file in files)
 
 
-def _looks_migrated(journal: Journal[FileNote], file: FileNote, path: str) -> bool:
+def _looks_migrated(journal: Journal[FileRecord], file: FileRecord, path: str) -> bool:
     try:
         raw = drafts.read(path)
     except FactoryWagerError:

@@ -79,13 +79,13 @@ class PrecomputedEdit(NamedTuple):
     Attributes:
         batch: the same for all migrations of one `fw import`.
         contents: the new bytes, by `ValueFile.path`; a file may be absent or unchanged.
-        replaces: entries that may be overwritten without force.
+        replaceable_entries: entries that may be overwritten without force.
         relinked_lines: the path and variable of each line that changes although its value is stored already.
     """
 
     batch: str
     contents: Mapping[str, bytes]
-    replaces: frozenset[str] = frozenset()
+    replaceable_entries: frozenset[str] = frozenset()
     relinked_lines: frozenset[tuple[str | None, str]] = frozenset()
 
 
@@ -96,7 +96,7 @@ class MigrationPlan(NamedTuple):
         provider: the store that references name; ``None`` if it is the one in use without being named.
         declared: the variables that the manifest declares.  In a ``.env`` file their lines become comments: a
             program that is started without `run` finds no value, where it would take a reference for one.
-        beside: files that are also written.
+        manifest_changes: files that are also written.
         edit: the source of the rewrites, if they are not computed from the steps.
     """
 
@@ -107,7 +107,7 @@ class MigrationPlan(NamedTuple):
     fingerprints: Fingerprints
     provider: str | None = None
     declared: frozenset[str] = frozenset()
-    beside: Sequence[ManifestChange] = ()
+    manifest_changes: Sequence[ManifestChange] = ()
     edit: PrecomputedEdit | None = None
 
     @property
@@ -138,17 +138,17 @@ class MigrationPlan(NamedTuple):
     @property
     def conflicts(self) -> list[str]:
         """Those of `overwrites` that need the user's consent."""
-        return [name for name in self.overwrites if self.edit is None or name not in self.edit.replaces]
+        return [name for name in self.overwrites if self.edit is None or name not in self.edit.replaceable_entries]
 
     @property
-    def last_beside(self) -> list[ManifestChange]:
+    def final_manifest_changes(self) -> list[ManifestChange]:
         """The last change of each file in `beside`; earlier ones are written already, and only there for undoing."""
-        return list({file.path: file for file in self.beside}.values())
+        return list({file.path: file for file in self.manifest_changes}.values())
 
     @property
     def changes_something(self) -> bool:
         """Whether carrying it out writes an entry or a file."""
-        return bool(self.writes or self.rewrites or self.beside)
+        return bool(self.writes or self.rewrites or self.manifest_changes)
 
 
 def make_plan(
@@ -333,8 +333,8 @@ def _plan_comments(raw: bytes, values: Sequence[FoundValue]) -> list[tuple[Found
     results = []
     starts = [0, *(end.end() for end in _NEWLINE.finditer(raw))]
     for found in values:
-        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.other_places)]
-        for place in found.other_places:
+        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.overridden_places)]
+        for place in found.overridden_places:
             begins += [end.end() for end in _NEWLINE.finditer(raw, place.begin, place.end)]
         offsets = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
         results.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))

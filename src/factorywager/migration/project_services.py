@@ -18,11 +18,11 @@ from ..formats.names import may_be_secret
 from ..model.ref import validate_name
 from ..project.folder_services import list_folder_services
 from ..project.migrated.journals import find_migrated_service
-from ..project.migrated.notes import FileNote
+from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal
 from ..system.files.reading import read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file
-from .importing.finding import find_top
+from .importing.finding import find_repository_root
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a package manifest
 _LOCAL_DOMAIN: Final = "local"  # in place of a domain, for a project that is only on this machine
@@ -39,17 +39,17 @@ class ProjectServices(NamedTuple):
     """The services that a folder's values may go to.
 
     Attributes:
-        earlier: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
-        own: derived from the project's name; ``None`` without files.
+        previous: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
+        derived: derived from the project's name; ``None`` without files.
 
     .. versionadded:: 1.4
     """
 
-    earlier: str | None = None
-    own: str | None = None
+    previous: str | None = None
+    derived: str | None = None
 
     @classmethod
-    def of(cls, paths: Sequence[str], journals: Sequence[Journal[FileNote]]) -> ProjectServices:
+    def for_files(cls, paths: Sequence[str], journals: Sequence[Journal[FileRecord]]) -> ProjectServices:
         """Return the services for the common folder of these files.
 
         Args:
@@ -61,11 +61,11 @@ class ProjectServices(NamedTuple):
         return cls(find_migrated_service(folder, journals), _derive_service(folder))
 
     @property
-    def proposed(self) -> str | None:
+    def preferred(self) -> str | None:
         """The service to propose: the same as the last time."""
-        return self.earlier or self.own
+        return self.previous or self.derived
 
-    def other_than(self, service: str) -> str | None:
+    def find_alternative(self, service: str) -> str | None:
         """A service other than this one, to separate the project's values from those of other projects."""
         return next((candidate for candidate in self if candidate not in (None, service)), None)
 
@@ -134,7 +134,7 @@ def _slugify(name: str) -> str:
 
 def _list_name_candidates(folder: str, taken_count: int) -> Iterator[list[str]]:
     """The possible names of the project, the best first: one more than are taken."""
-    root = find_top(folder) or folder
+    root = find_repository_root(folder) or folder
     remote = _find_remote(root)
     subfolders = os.path.relpath(folder, root).split(os.sep) if folder != root else []
     if remote is not None:

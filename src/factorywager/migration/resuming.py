@@ -1,4 +1,4 @@
-"""Continue a migration that was interrupted: the files, the store and `FileNote.begun` show how far it got."""
+"""Continue a migration that was interrupted: the files, the store and `FileRecord.begun` show how far it got."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ..model.partial_values import PartialValues
 from ..operations import Operations
 from ..project import value_files
 from ..project.migrated import notes
-from ..project.migrated.notes import FileNote, FileTreatment
+from ..project.migrated.notes import FileRecord, FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
@@ -27,8 +27,8 @@ from .transaction import MigrationContext, finish, write_drafts
 
 
 def resume(
-    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote]
-) -> Flow[Journal[FileNote]]:
+    context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord]
+) -> Flow[Journal[FileRecord]]:
     """Continue a migration that was interrupted in `Stage.ACTING`.
 
     Raises:
@@ -56,14 +56,14 @@ def resume(
     plan = build_plan_from_steps(
         first.service, first.treatment, steps, fingerprints, first.provider, declared=declared, edit=edit
     )
-    plan = plan._replace(beside=(yield from notes.read_side_files(writer.records, journal)))
+    plan = plan._replace(manifest_changes=(yield from notes.read_side_files(writer.records, journal)))
     journal = yield from _update_fingerprints(writer, journal, plan.rewrites)
     yield from write_drafts(context, journal, plan.rewrites)
     return (yield from finish(context, writer, journal, plan))
 
 
 def _read_edit(
-    writer: JournalWriter[FileNote], journal: Journal[FileNote], numbers: Iterable[int]
+    writer: JournalWriter[FileRecord], journal: Journal[FileRecord], numbers: Iterable[int]
 ) -> Flow[PrecomputedEdit | None]:
     """The migration's edit of the files with these numbers; ``None`` if it has none."""
     batch = journal.items[0].batch
@@ -78,8 +78,8 @@ def _read_edit(
 
 
 def _update_fingerprints(
-    writer: JournalWriter[FileNote], journal: Journal[FileNote], rewrites: Sequence[FileRewrite]
-) -> Flow[Journal[FileNote]]:
+    writer: JournalWriter[FileRecord], journal: Journal[FileRecord], rewrites: Sequence[FileRewrite]
+) -> Flow[Journal[FileRecord]]:
     """The journal with the files' new fingerprints; the version that began may have written blanks differently."""
     for number, file in enumerate(journal.items):
         for rewrite in rewrites:
@@ -89,7 +89,7 @@ def _update_fingerprints(
     return journal
 
 
-def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal: Journal[FileNote]) -> Flow[None]:
+def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal: Journal[FileRecord]) -> Flow[None]:
     """Raise the errors that resuming would raise because of the files; changes nothing.
 
     Raises:
@@ -114,14 +114,14 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
             raise _build_modified_error(file)
 
 
-def _build_modified_error(file: FileNote) -> ConflictError:
+def _build_modified_error(file: FileRecord) -> ConflictError:
     return ConflictError(
         f"{file.given} was modified after the migration started",
         hint="run `fw secret migrate --undo` to undo the migration; your changes to this file are kept",
     )
 
 
-def _reread_file(file: FileNote, operations: Operations) -> Flow[ValueFile]:
+def _reread_file(file: FileRecord, operations: Operations) -> Flow[ValueFile]:
     """The file as it is now."""
     if file.path is None or file.format is None:
         raise NotFoundError(f"cannot read {file.given} again")
@@ -138,8 +138,8 @@ def _reread_file(file: FileNote, operations: Operations) -> Flow[ValueFile]:
 
 def _list_remaining_steps(
     operations: Operations,
-    writer: JournalWriter[FileNote],
-    journal: Journal[FileNote],
+    writer: JournalWriter[FileRecord],
+    journal: Journal[FileRecord],
     unchanged_files: Mapping[int, ValueFile],
 ) -> Flow[list[MigrationStep]]:
     """The remaining steps, for the files that are as they were."""
@@ -188,7 +188,7 @@ def _list_remaining_steps(
     return steps
 
 
-def _require_all_stored(file: FileNote, stored: PartialValues[Secret], fingerprints: Fingerprints) -> None:
+def _require_all_stored(file: FileRecord, stored: PartialValues[Secret], fingerprints: Fingerprints) -> None:
     """Check that a source that cannot be read again was stored completely.
 
     Raises:
@@ -207,7 +207,7 @@ def _require_all_stored(file: FileNote, stored: PartialValues[Secret], fingerpri
 
 
 def _require_agreed_overwrite(
-    operations: Operations, writer: JournalWriter[FileNote], journal: Journal[FileNote], ref: Ref, current: Secret
+    operations: Operations, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], ref: Ref, current: Secret
 ) -> Flow[None]:
     """Check that only the value that the user agreed to lose is overwritten.
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ..errors import ArgumentValueError, NotFoundError
 from ..project.migrated import notes
 from ..project.migrated.journals import apply_move
-from ..project.migrated.notes import FileNote
+from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal
 
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id
@@ -25,7 +25,7 @@ class MigrationSelector(NamedTuple):
             those that were begun in it.  ``None`` for every folder.
         service: only those into this service; ``None`` for any.
         moves: by identity, the new paths of migrations whose folder has moved; see `moves.find_moves`.
-        around: the identities of the project's migrations, for a folder that has none itself.
+        project_runs: the identities of the project's migrations, for a folder that has none itself.
 
     .. versionadded:: 1.4
     """
@@ -35,13 +35,13 @@ class MigrationSelector(NamedTuple):
     folder: str | None = None
     service: str | None = None
     moves: Mapping[str, Mapping[str, str]] | None = None
-    around: frozenset[str] = frozenset()
+    project_runs: frozenset[str] = frozenset()
 
-    def locate(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
+    def locate(self, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
         """Return these journals with their files' current paths."""
         return [apply_move(journal, (self.moves or {}).get(journal.identity, {})) for journal in journals]
 
-    def select(self, journals: Sequence[Journal[FileNote]]) -> list[Journal[FileNote]]:
+    def select(self, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
         """Return the journals that match, in the same order.
 
         Raises:
@@ -56,7 +56,7 @@ class MigrationSelector(NamedTuple):
                 return found
             matching = [journal for journal in found if belongs_to_folder(journal, self.folder)]
             matching = matching or [journal for journal in found if journal.items[0].folder == self.folder]
-            return matching or [journal for journal in found if journal.identity in self.around]
+            return matching or [journal for journal in found if journal.identity in self.project_runs]
         paths = {os.path.realpath(file): file for file in self.files}
         absent = [
             file for path, file in paths.items() if not any(path in list_known_paths(journal) for journal in found)
@@ -68,7 +68,7 @@ class MigrationSelector(NamedTuple):
             )
         return [journal for journal in found if not list_known_paths(journal).isdisjoint(paths)]
 
-    def require(self, journals: Sequence[Journal[FileNote]], message: str) -> list[Journal[FileNote]]:
+    def require(self, journals: Sequence[Journal[FileRecord]], message: str) -> list[Journal[FileRecord]]:
         """Like `select`, but raise `NotFoundError` if none matches.
 
         Args:
@@ -90,7 +90,7 @@ class MigrationSelector(NamedTuple):
             hint="run `fw secret migrate --list` to see migrations in other folders, then select one (run=ID)",
         )
 
-    def _by_id(self, run: str, journals: Sequence[Journal[FileNote]]) -> Journal[FileNote]:
+    def _by_id(self, run: str, journals: Sequence[Journal[FileRecord]]) -> Journal[FileRecord]:
         found = [journal for journal in journals if run == journal.identity]
         if not found and len(run) >= _MIN_ID_LENGTH:
             found = [
@@ -105,13 +105,13 @@ class MigrationSelector(NamedTuple):
         return found[0]
 
 
-def list_known_paths(journal: Journal[FileNote]) -> set[str]:
+def list_known_paths(journal: Journal[FileRecord]) -> set[str]:
     """The files of a migration, by the paths that it used, and by those to which links lead now."""
     paths = notes.list_paths(journal)
     return paths | {os.path.realpath(path) for path in paths}
 
 
-def belongs_to_folder(journal: Journal[FileNote], folder: str) -> bool:
+def belongs_to_folder(journal: Journal[FileRecord], folder: str) -> bool:
     """Whether a migration is of files in this folder, or of files that a name from this folder leads to.
 
     Args:

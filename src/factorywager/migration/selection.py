@@ -9,7 +9,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ..detection.common_words import is_ordinary
+from ..detection.common_words import is_common_word
 from ..errors import ArgumentValueError, BestPracticeWarning, ConflictError, CorruptError, NotFoundError, warn
 from ..flow import Flow
 from ..formats.classification import PLACEHOLDER, Judgement, judge_found_value
@@ -38,7 +38,7 @@ class MigrationSelection(NamedTuple):
     """Which variables the user wants to migrate.
 
     Attributes:
-        every: all of them.
+        include_all: all of them.
         secrets: those that look like secrets; without it, and without the next two, only the seven standard variables.
         names: entry names for variables, which are taken too.
         only: just these and those in ``names``; ``None`` for no such limit.
@@ -47,7 +47,7 @@ class MigrationSelection(NamedTuple):
         references: whether to take references, too.
     """
 
-    every: bool = False
+    include_all: bool = False
     secrets: bool = False
     names: Mapping[str, str] = {}
     only: Sequence[str] | None = None
@@ -61,18 +61,19 @@ class SkippedValue(NamedTuple):
 
     Attributes:
         reason: the reason why it looks like a secret; ``None`` if it does not.
-        why: the reason why it stays: ``configuration``, ``a reference of 1Password (op://)``, ``not taken``.
-        fixed: whether no option takes it, because its program replaces it when it reads the file, or does not read it.
+        skip_reason: the reason why it stays: ``configuration``, ``a reference of 1Password (op://)``, ``not taken``.
+        must_stay: whether no option takes it, because its program replaces it when it reads the file, or does not read
+        it.
 
     .. versionchanged:: 1.4
-        `why` and `fixed` are new.
+        `skip_reason` and `must_stay` are new.
     """
 
     source: ValueFile
     found: FoundValue
     reason: str | None
-    why: str
-    fixed: bool
+    skip_reason: str
+    must_stay: bool
 
 
 class ChosenValue(NamedTuple):
@@ -152,13 +153,13 @@ def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenVal
             is_selected, refers = (id(source), found.key) in taken, is_reference(found.value)
             if found.value and not is_selected and not refers:
                 results.append(_describe_skipped(source, found, distinct))
-            reasons = [find_secret_reason(source, found._replace(value=other)) for other in found.others]
+            reasons = [find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values]
             reason = next(filter(None, reasons), None)
             if reason is not None or (reasons and refers and not is_selected):
-                results.append(SkippedValue(source, found, reason, OTHERS_STAY, fixed=True))
+                results.append(SkippedValue(source, found, reason, OTHERS_STAY, must_stay=True))
         if not is_example(source.given or ""):
             lines = ((FoundValue(f"line {line}", "", line), reason) for line, reason in find_unparsed_secrets(source))
-            results += [SkippedValue(source, found, reason, STRAY_SECRET, fixed=True) for found, reason in lines]
+            results += [SkippedValue(source, found, reason, STRAY_SECRET, must_stay=True) for found, reason in lines]
     return results
 
 
@@ -175,8 +176,10 @@ def classify_value(source: ValueFile, found: FoundValue) -> Judgement:
     """
     judgement = judge_found_value(found, example=is_example(source.given or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
-    if is_variable and not judgement.stays and has_op_reference(found.value):  # `op run` resolves it within a text too
-        return Judgement(judgement.suspicion, OP_UNRESOLVED, stays=True)
+    if (
+        is_variable and not judgement.must_stay and has_op_reference(found.value)
+    ):  # `op run` resolves it within a text too
+        return Judgement(judgement.suspicion, OP_UNRESOLVED, must_stay=True)
     return judgement
 
 
@@ -185,7 +188,7 @@ def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[s
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
     if reason is None and _contains_secret(found, distinct):
         reason = "another secret in it"
-    return SkippedValue(source, found, reason, judgement.why_not or "not taken", judgement.stays)
+    return SkippedValue(source, found, reason, judgement.why_not or "not taken", judgement.must_stay)
 
 
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
@@ -217,14 +220,14 @@ def _list_selected(source: ValueFile, selection: MigrationSelection, service: st
         if selection.only is not None:
             wanted = key in selection.only or key in selection.names
         else:
-            wanted = selection.every or key in selection.names
+            wanted = selection.include_all or key in selection.names
         judgement = classify_value(source, found)
         if not wanted and selection.only is None:
             is_secret = selection.secrets and judgement.suspicion is not None
             refers = is_reference(found.value)
             is_empty = judgement.why_not == PLACEHOLDER and not refers
             wanted = is_secret or (key in known and not is_empty) or (refers and selection.references)
-        if wanted and not judgement.stays:
+        if wanted and not judgement.must_stay:
             name = selection.names.get(key) or selection.entries.get(key) or _find_referred_entry(found.value, service)
             name = name or (found.owner.name if found.owner else None)
             yield found, name or standard_names.name_for_variable(service, found.title or key)
@@ -234,7 +237,9 @@ def _list_distinctive_values(chosen: Sequence[ChosenValue]) -> list[str]:
     """Return the texts of these values, except those that may occur in another value by chance."""
     texts = {value.found.value for value in chosen} if len(chosen) <= _MAX_SEARCHED_VALUES else ()
     return [
-        text for text in texts if len(text) >= _MIN_VALUE_LENGTH and not (is_reference(text) or is_ordinary(text, ()))
+        text
+        for text in texts
+        if len(text) >= _MIN_VALUE_LENGTH and not (is_reference(text) or is_common_word(text, ()))
     ]
 
 
@@ -331,7 +336,7 @@ def limit_to_service(source: ValueFile, service: str) -> ValueFile:
     values = [
         found
         if found.owner is None or found.owner.service == service
-        else found._replace(origin=ValueOrigin(f"it belongs to the service {found.owner.service}", outside=True))
+        else found._replace(origin=ValueOrigin(f"it belongs to the service {found.owner.service}", is_external=True))
         for found in source.found
     ]
     return source._replace(found=values)

@@ -30,13 +30,13 @@ class StandInValues:
 
     Attributes:
         delivered: by file and variable, the value that `run` delivers, or why it cannot be read.
-        referred: the values that references lead to, for the marks that no manifest answers.
+        reference_values: the values that references lead to, for the marks that no manifest answers.
         absent: the places of references that have no value.
     """
 
     def __init__(self, operations: Operations, open_store: Callable[[str], Operations], *, is_needed: bool) -> None:
         self.delivered: dict[str, dict[str, Secret | str]] = {}
-        self.referred: dict[StoredEntry, Secret] = {}
+        self.reference_values: dict[StoredEntry, Secret] = {}
         self.absent: set[StoredEntry] = set()
         self._operations = operations if is_needed else operations.locked()
         self._open_store = open_store
@@ -46,7 +46,7 @@ class StandInValues:
         """Fill `delivered`.  The first file with a variable's mark decides its value."""
         for file in files:
             found = self.delivered.setdefault(file.path, {})
-            marks = [mark for mark in file.marks if mark.is_declared and mark.variable not in found]
+            marks = [mark for mark in file.stand_ins if mark.is_declared and mark.variable not in found]
             if file.project is not None and marks:
                 with closing(open_resolver(self._operations, file.project)) as resolver:
                     try:
@@ -54,11 +54,11 @@ class StandInValues:
                     except FactoryWagerError as error:
                         found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
 
-    def follow(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
+    def follow_references(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
         """Fill `referred` and `absent` for the marks that `resolve` has not answered."""
         names: dict[tuple[str | None, str], set[str]] = {}
         for file in files:
-            for mark in file.marks:
+            for mark in file.stand_ins:
                 if not (mark.is_foreign or (mark.is_declared and mark.variable in self.delivered[file.path])):
                     for store, ref in mark.places:
                         names.setdefault((store, ref.service), set()).add(ref.name)
@@ -73,12 +73,15 @@ class StandInValues:
                 if self._is_needed:
                     raise
                 continue
-            self.referred |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
+            self.reference_values |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
             self.absent |= {StoredEntry(store, Ref(service, name)) for name in entry_names if name not in found}
 
     def wipe(self) -> None:
         """Zero the values."""
-        for value in (*self.referred.values(), *(each for found in self.delivered.values() for each in found.values())):
+        for value in (
+            *self.reference_values.values(),
+            *(each for found in self.delivered.values() for each in found.values()),
+        ):
             if isinstance(value, Secret):
                 value.wipe()
 

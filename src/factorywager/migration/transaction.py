@@ -6,7 +6,8 @@
     drafts of the changed files       whatever a file system can reject, it rejects before the store is touched
     entries written, in batches
     all of them read back over a connection of its own, and compared
-    files changed, one by one         each in one step that is written down before (`FileNote.begun`), and only if it is
+    files changed, one by one         each in one step that is written down before (`FileRecord.begun`), and only if it
+    is
                                       still what the plan saw
     journal: done
 
@@ -32,7 +33,7 @@ from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_fit
 from ..project.migrated import notes
-from ..project.migrated.notes import FileNote
+from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal, Stage
 from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
@@ -75,7 +76,7 @@ class MigrationProgress:
         self.plan: MigrationPlan | None = None
         self.stored: set[str] = set()
         self.changed: set[str] = set()
-        self.journal: Journal[FileNote] | None = None
+        self.journal: Journal[FileRecord] | None = None
 
 
 class MigrationContext(NamedTuple):
@@ -101,13 +102,18 @@ class MigrationContext(NamedTuple):
 
 
 def check_conflicts(
-    plan: MigrationPlan, store: str, *, force: bool, alternative_service: str | None = None, advice: str | None = None
+    plan: MigrationPlan,
+    store: str,
+    *,
+    force: bool,
+    alternative_service: str | None = None,
+    conflict_hint: str | None = None,
 ) -> None:
     """Reject a plan that would overwrite an entry, unless the user has agreed.
 
     Args:
         alternative_service: a service that is this project's own, for the hint.
-        advice: the hint, if the plan's service is the project's own.
+        conflict_hint: the hint, if the plan's service is the project's own.
 
     Raises:
         ConflictError: an entry holds another value and ``force`` is false.
@@ -122,7 +128,7 @@ def check_conflicts(
         protected = {step.name for step in plan.steps if step.is_protected}
         raise ConflictError(
             f"{describe_conflicts({name: name in protected for name in plan.conflicts})}; nothing was written",
-            hint=advice
+            hint=conflict_hint
             or f"{service_hint}store it under another name (names=VARIABLE=NAME), "
             "skip the variable (without=VARIABLE), or "
             f"overwrite the stored value, which another project may use (force=True)",
@@ -160,8 +166,8 @@ def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
 
 
 def apply_plan(
-    context: MigrationContext, writer: JournalWriter[FileNote], plan: MigrationPlan
-) -> Flow[Journal[FileNote]]:
+    context: MigrationContext, writer: JournalWriter[FileRecord], plan: MigrationPlan
+) -> Flow[Journal[FileRecord]]:
     """Carry out a checked plan.
 
     Raises:
@@ -189,7 +195,7 @@ def check_plan(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         yield context.make_work_request(
             partial(drafts.check_rewrite, drafts.make_draft(rewrite.path, "", 0, "new"), rewrite.after)
         )
-    for file in plan.beside:
+    for file in plan.manifest_changes:
         yield context.make_work_request(partial(file.write, dry_run=True))
 
 
@@ -232,7 +238,7 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
 
 def write_side_files(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
     """Write the files beside those that lose their values, which programs need from then on."""
-    for file in plan.last_beside:
+    for file in plan.final_manifest_changes:
         yield context.make_work_request(file.write)
 
 
@@ -257,10 +263,12 @@ def require_unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[No
 # --- the steps ----------------------------------------------------------------------------------
 
 
-def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: MigrationPlan) -> Flow[Journal[FileNote]]:
+def _begin(
+    context: MigrationContext, writer: JournalWriter[FileRecord], plan: MigrationPlan
+) -> Flow[Journal[FileRecord]]:
     operations = context.operations
     yield from require_unchanged(context, plan)
-    for file in plan.last_beside:
+    for file in plan.final_manifest_changes:
         yield context.make_work_request(partial(file.write, dry_run=True))
     permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
     files = build_file_notes(plan, permissions)
@@ -279,8 +287,8 @@ def _begin(context: MigrationContext, writer: JournalWriter[FileNote], plan: Mig
         attachments[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
     if plan.declared:
         attachments[notes.DECLARED_NAME] = Secret(" ".join(sorted(plan.declared)))
-    if plan.beside:
-        attachments[notes.SIDE_FILES_NAME] = Secret(notes.encode_side_files(plan.beside))
+    if plan.manifest_changes:
+        attachments[notes.SIDE_FILES_NAME] = Secret(notes.encode_side_files(plan.manifest_changes))
     try:
         return (yield from writer.begin(files, attachments, context.now, protected))
     finally:
@@ -297,7 +305,7 @@ def _choose_owners(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> di
     return {name: refs_by_attachment.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
 
 
-def write_drafts(context: MigrationContext, journal: Journal[FileNote], changes: Sequence[FileRewrite]) -> Flow[None]:
+def write_drafts(context: MigrationContext, journal: Journal[FileRecord], changes: Sequence[FileRewrite]) -> Flow[None]:
     """Write every draft; if one fails, none is left."""
     file_drafts = _make_drafts(journal, changes)
 
@@ -316,8 +324,8 @@ def write_drafts(context: MigrationContext, journal: Journal[FileNote], changes:
 
 
 def finish(
-    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], plan: MigrationPlan
-) -> Flow[Journal[FileNote]]:
+    context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], plan: MigrationPlan
+) -> Flow[Journal[FileRecord]]:
     file_drafts = _make_drafts(journal, plan.rewrites)
     numbers = {file.path: number for number, file in enumerate(journal.items)}
     begun = 0
@@ -402,7 +410,7 @@ def _create_together(context: MigrationContext, service: str, batch: Sequence[Mi
     return existing
 
 
-def _make_drafts(journal: Journal[FileNote], changes: Sequence[FileRewrite]) -> list[FileDraft]:
+def _make_drafts(journal: Journal[FileRecord], changes: Sequence[FileRewrite]) -> list[FileDraft]:
     """The draft of each change."""
     numbers = {file.path: number for number, file in enumerate(journal.items)}
     return [drafts.make_draft(change.path, journal.identity, numbers[change.path], "new") for change in changes]

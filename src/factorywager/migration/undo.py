@@ -25,7 +25,7 @@ from ..flow.progress import Progress
 from ..formats import registry
 from ..model import Secret
 from ..project.migrated import notes
-from ..project.migrated.notes import FileNote
+from ..project.migrated.notes import FileRecord
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
@@ -49,7 +49,7 @@ class _FileToRestore(NamedTuple):
     """
 
     number: int
-    file: FileNote
+    file: FileRecord
     path: str
     now: bytes | None
     is_changed: bool = False
@@ -74,9 +74,9 @@ def _show_file(target: _FileToRestore) -> str:
 
 def undo(
     context: MigrationContext,
-    writer: JournalWriter[FileNote],
-    journal: Journal[FileNote],
-    journals: Sequence[Journal[FileNote]],
+    writer: JournalWriter[FileRecord],
+    journal: Journal[FileRecord],
+    journals: Sequence[Journal[FileRecord]],
     *,
     force: bool,
     keep_shared: bool = True,
@@ -119,10 +119,10 @@ def undo(
 
 def dry_run_undo(
     context: MigrationContext,
-    records: JournalReader[FileNote],
+    records: JournalReader[FileRecord],
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
-    journals: Sequence[Journal[FileNote]],
+    journal: Journal[FileRecord],
+    journals: Sequence[Journal[FileRecord]],
     dry_run_state: DryRunState,
     *,
     force: bool,
@@ -141,8 +141,8 @@ def dry_run_undo(
 
 def _keep_shared(
     context: MigrationContext,
-    records: JournalReader[FileNote],
-    journal: Journal[FileNote],
+    records: JournalReader[FileRecord],
+    journal: Journal[FileRecord],
     verdicts: Sequence[EntryVerdict],
 ) -> Flow[list[EntryVerdict]]:
     """Return the verdicts, changed to keep each entry that another checkout of the project is known to need."""
@@ -158,9 +158,9 @@ def _keep_shared(
 
 def _plan_restores(
     context: MigrationContext,
-    records: JournalReader[FileNote],
+    records: JournalReader[FileRecord],
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
+    journal: Journal[FileRecord],
     dry_run_state: DryRunState,
     *,
     force: bool,
@@ -193,7 +193,7 @@ def _plan_restores(
 
 def _plan_restore(
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
+    journal: Journal[FileRecord],
     number: int,
     only_copies: set[str],
     dry_run_state: DryRunState,
@@ -237,7 +237,7 @@ def _plan_restore(
 
 
 def _read_backup(
-    records: JournalReader[FileNote], fingerprints: Fingerprints, journal: Journal[FileNote], number: int
+    records: JournalReader[FileRecord], fingerprints: Fingerprints, journal: Journal[FileRecord], number: int
 ) -> Flow[bytes]:
     """The content that a file gets back.
 
@@ -259,8 +259,8 @@ def _read_backup(
 
 
 def _record_merge(
-    writer: JournalWriter[FileNote], journal: Journal[FileNote], target: _FileToRestore, merged: bytes
-) -> Flow[Journal[FileNote]]:
+    writer: JournalWriter[FileRecord], journal: Journal[FileRecord], target: _FileToRestore, merged: bytes
+) -> Flow[Journal[FileRecord]]:
     """Record the file as another program has changed it, in place of the migration's version.
 
     So the journal has both versions if this is interrupted and continued.
@@ -276,9 +276,9 @@ def _record_merge(
 
 
 def _merge_file(
-    records: JournalReader[FileNote],
+    records: JournalReader[FileRecord],
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
+    journal: Journal[FileRecord],
     target: _FileToRestore,
     before: bytes,
 ) -> Flow[bytes]:
@@ -306,14 +306,14 @@ def _merge_file(
     return result
 
 
-def _build_modified_error(file: FileNote) -> ConflictError:
+def _build_modified_error(file: FileRecord) -> ConflictError:
     return ConflictError(
         f"{file.given} was modified after the migration; nothing was undone",
         hint="save a copy of your changes, then overwrite the file with the original (force=True)",
     )
 
 
-def _advise_on_missing_file(journal: Journal[FileNote], path: str) -> str:
+def _advise_on_missing_file(journal: Journal[FileRecord], path: str) -> str:
     if os.path.isdir(os.path.dirname(path)):
         return "recreate the original file (force=True)"
     return (
@@ -323,7 +323,7 @@ def _advise_on_missing_file(journal: Journal[FileNote], path: str) -> str:
     )
 
 
-def _list_removed_entries(fingerprints: Fingerprints, file: FileNote, now: bytes) -> set[str]:
+def _list_removed_entries(fingerprints: Fingerprints, file: FileRecord, now: bytes) -> set[str]:
     """The entries whose values are no longer in the file."""
     try:
         file_format = registry.by_name(file.format or "")
@@ -345,7 +345,7 @@ def _has_fingerprint(fingerprints: Fingerprints, text: str, fingerprint: str) ->
         value.wipe()
 
 
-def _check_restorable(journal: Journal[FileNote], target: _FileToRestore, raw: bytes) -> None:
+def _check_restorable(journal: Journal[FileRecord], target: _FileToRestore, raw: bytes) -> None:
     """Check that a file can be restored.
 
     Raises:
@@ -362,7 +362,7 @@ def _check_restorable(journal: Journal[FileNote], target: _FileToRestore, raw: b
 
 
 def _restore(
-    context: MigrationContext, writer: JournalWriter[FileNote], journal: Journal[FileNote], target: _FileToRestore
+    context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], target: _FileToRestore
 ) -> Flow[None]:
     raw = yield from _read_backup(writer.records, writer.fingerprints, journal, target.number)
     _, draft = get_draft_pair(journal, target.number)

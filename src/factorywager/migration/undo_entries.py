@@ -10,7 +10,7 @@ from ..flow import Flow
 from ..flow.progress import Progress
 from ..model import Ref, Secret
 from ..project.migrated import notes
-from ..project.migrated.notes import EntryRecord, FileNote
+from ..project.migrated.notes import EntryRecord, FileRecord
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.reader import JournalReader
@@ -57,7 +57,7 @@ class DryRunState:
         self.entries: dict[Ref, Secret | None] = {}
 
     def add_verdicts(
-        self, records: JournalReader[FileNote], journal: Journal[FileNote], verdicts: Sequence[EntryVerdict]
+        self, records: JournalReader[FileRecord], journal: Journal[FileRecord], verdicts: Sequence[EntryVerdict]
     ) -> Flow[None]:
         """Add the effects of `undo_entries`."""
         previous_values = yield from _read_previous_values(records, journal, index_entries(journal))
@@ -81,7 +81,7 @@ class _EntryClaim(NamedTuple):
         is_referenced: whether that file refers to the entry since.
     """
 
-    journal: Journal[FileNote]
+    journal: Journal[FileRecord]
     number: int
     note: EntryRecord
     is_referenced: bool
@@ -107,17 +107,17 @@ class EntryVerdict(NamedTuple):
         return UndoneItem("entry", self.name, self.outcome, self.reason, self.needed_by)
 
 
-def index_entries(journal: Journal[FileNote]) -> dict[str, EntryRecord]:
+def index_entries(journal: Journal[FileRecord]) -> dict[str, EntryRecord]:
     """The entries of a migration, by name."""
     return {note.name: note for file in journal.items for note in file.entries}
 
 
 def decide_verdicts(
     context: MigrationContext,
-    records: JournalReader[FileNote],
+    records: JournalReader[FileRecord],
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
-    journals: Sequence[Journal[FileNote]],
+    journal: Journal[FileRecord],
+    journals: Sequence[Journal[FileRecord]],
     only_copies: set[str],
     dry_run_state: DryRunState | None = None,
 ) -> Flow[list[EntryVerdict]]:
@@ -187,8 +187,8 @@ def _is_same(fingerprints: Fingerprints, first: EntryRecord, second: EntryRecord
 
 def undo_entries(
     context: MigrationContext,
-    writer: JournalWriter[FileNote],
-    journal: Journal[FileNote],
+    writer: JournalWriter[FileRecord],
+    journal: Journal[FileRecord],
     verdicts: Sequence[EntryVerdict],
 ) -> Flow[None]:
     """Remove or restore the entries as these verdicts say."""
@@ -232,7 +232,7 @@ def undo_entries(
             context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
 
 
-def _find_claims(journal: Journal[FileNote], journals: Sequence[Journal[FileNote]]) -> dict[str, list[_EntryClaim]]:
+def _find_claims(journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]) -> dict[str, list[_EntryClaim]]:
     """The other migrations' records of this one's entries, those of the earliest first."""
     service, names = journal.items[0].service, index_entries(journal).keys()
     claims: dict[str, list[_EntryClaim]] = {}
@@ -247,13 +247,15 @@ def _find_claims(journal: Journal[FileNote], journals: Sequence[Journal[FileNote
 
 
 def _find_overwriting_claims(
-    records: JournalReader[FileNote],
+    records: JournalReader[FileRecord],
     fingerprints: Fingerprints,
-    journal: Journal[FileNote],
+    journal: Journal[FileRecord],
     claims: Mapping[str, Sequence[_EntryClaim]],
 ) -> Flow[dict[str, list[_EntryClaim]]]:
     """The claims of the migrations that have overwritten this one's values, and would restore them."""
-    following: dict[str, tuple[Journal[FileNote], list[_EntryClaim]]] = {}  # by the next migration that wrote an entry
+    following: dict[
+        str, tuple[Journal[FileRecord], list[_EntryClaim]]
+    ] = {}  # by the next migration that wrote an entry
     for entry_claims in claims.values():
         later = [
             claim
@@ -278,7 +280,7 @@ def _find_overwriting_claims(
 
 
 def _read_previous_values(
-    records: JournalReader[FileNote], journal: Journal[FileNote], entries: Mapping[str, EntryRecord]
+    records: JournalReader[FileRecord], journal: Journal[FileRecord], entries: Mapping[str, EntryRecord]
 ) -> Flow[dict[str, Secret]]:
     """The values that the entries had before the migration overwrote them."""
     names = {notes.get_previous_value_key(name): name for name, note in entries.items() if note.state == "conflict"}
@@ -289,7 +291,7 @@ def _read_previous_values(
 
 
 def _hand_over_entries(
-    writer: JournalWriter[FileNote],
+    writer: JournalWriter[FileRecord],
     heir: _EntryClaim,
     inherited_entries: Mapping[str, EntryRecord],
     previous_values: Mapping[str, Secret],

@@ -17,7 +17,7 @@ from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
     from ..project.manifest_file import ManifestChange
-    from ..project.migrated.notes import FileNote
+    from ..project.migrated.notes import FileRecord
     from ..records.journal import Journal
     from ..records.reader import JournalReader
     from ..records.writer import JournalWriter
@@ -28,10 +28,10 @@ _Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]
 
 def undo_manifests(
     context: MigrationContext,
-    records: JournalReader[FileNote],
-    journal: Journal[FileNote],
-    journals: Sequence[Journal[FileNote]],
-    target: JournalWriter[FileNote] | DryRunState,
+    records: JournalReader[FileRecord],
+    journal: Journal[FileRecord],
+    journals: Sequence[Journal[FileRecord]],
+    target: JournalWriter[FileRecord] | DryRunState,
 ) -> Flow[list[UndoneItem]]:
     """Undo each manifest that nobody has changed since, and that the rest of its import does not need.
 
@@ -65,8 +65,8 @@ def undo_manifests(
 
 
 def _find_heir(
-    file: ManifestChange, journal: Journal[FileNote], journals: Sequence[Journal[FileNote]]
-) -> Journal[FileNote] | None:
+    file: ManifestChange, journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]
+) -> Journal[FileRecord] | None:
     """The next migration of the same import with files that this manifest applies to; it takes the manifest over."""
     batch, folder = journal.items[0].batch, os.path.dirname(file.path)
     later = [

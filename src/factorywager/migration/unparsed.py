@@ -43,7 +43,7 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
             continue  # it stays, with the secret that may be a part of it
         for place in found.places:
             rest[place.begin : place.end] = b" " * (place.end - place.begin)
-    known_values = {text for found in source.found for text in (found.value, *found.others)}
+    known_values = {text for found in source.found for text in (found.value, *found.overridden_values)}
     lines: dict[int, str] = {}
     for begin, end, reason in _find_hits(bytes(rest)):
         if source.raw[begin:end].decode(errors="replace") not in known_values:

@@ -60,7 +60,7 @@ class StandIn(NamedTuple):
 
 
 class FileWithStandIns(NamedTuple):
-    """A dotenv or configuration file, with its lines that stand for stored values (``marks``).
+    """A dotenv or configuration file, with its lines that stand for stored values (``stand_ins``).
 
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.
@@ -70,7 +70,7 @@ class FileWithStandIns(NamedTuple):
     path: str
     raw: bytes
     statements: Sequence[DotenvStatement]
-    marks: Sequence[StandIn]
+    stand_ins: Sequence[StandIn]
     loaders: Sequence[str] | None
     project: Project | None = None
 
@@ -84,14 +84,14 @@ class WriteBack(NamedTuple):
     Attributes:
         written: the variables that get their values.
         problems: by variable, why the others do not.
-        unsourceable: those of `written` whose quoting suits the project's loaders, but not a shell.
+        shell_unsafe: those of `written` whose quoting suits the project's loaders, but not a shell.
     """
 
     file: FileWithStandIns
     after: bytes
     written: Sequence[str]
     problems: Mapping[str, str]
-    unsourceable: Sequence[str] = ()
+    shell_unsafe: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"WriteBack({self.file.path!r})"
@@ -122,7 +122,7 @@ def read_dotenvs(
         known: more files of the project, absolute.
     """
     paths: dict[str, tuple[str, str, Sequence[str] | None]] = {}  # folder, name and loaders, by real path
-    for folder in checkout.own:
+    for folder in checkout.own_folders:
         for path, loaders in _list_files(folder, checkout.projects.get(folder)):
             paths.setdefault(os.path.realpath(path), (folder, os.path.basename(path), loaders))
     for path in map(os.path.realpath, (*named, *known)):
@@ -134,7 +134,7 @@ def read_dotenvs(
         if raw is not None:
             project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
             file = FileWithStandIns(path, raw, split_statements(raw), (), loaders, project)
-            files.append(file._replace(marks=_find_marks(file, folder)))
+            files.append(file._replace(stand_ins=_find_marks(file, folder)))
     return files
 
 
@@ -166,7 +166,7 @@ def mark_outdated(
 
     return [
         mark._replace(number=lines[name][0])
-        for name, mark in {mark.variable: mark for mark in before.marks if mark.is_declared}.items()
+        for name, mark in {mark.variable: mark for mark in before.stand_ins if mark.is_declared}.items()
         if name in lines and name in delivered and name not in by_hand and is_outdated(mark, lines[name][1])
     ]
 
@@ -181,7 +181,7 @@ def plan_write_back(
     explains those.
     """
     statements, written, problems, unsourceable = list(file.statements), [], {}, []
-    for mark in file.marks:
+    for mark in file.stand_ins:
         value = delivered.get(mark.variable) if mark.is_declared else None
         if value is None and mark.is_foreign:
             value = describe_foreign_stand_in(mark)

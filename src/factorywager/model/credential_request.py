@@ -20,32 +20,32 @@ class CredentialRequest(NamedTuple):
 
     Attributes:
         tool: the tool's name, which is the prefix of its entries' names.
-        act: what to do with the entry.
+        action: what to do with the entry.
         places: hosts, URLs or profiles, the most specific first; `store` uses the first.
         user: the user name; ``None`` if the tool specifies none, and empty if this tool's entries have no users.
         value: the value to store, or the value that an entry must have to be erased. If ``None``, `store` prompts for a
             value and `erase` erases any.
-        same: whether a stored value is equivalent to ``value``; ``None`` compares them exactly.
-        sole: each place has only one user, so storing another user's credential replaces the existing one.
+        matches_value: whether a stored value is equivalent to ``value``; ``None`` compares them exactly.
+        single_user: each place has only one user, so storing another user's credential replaces the existing one.
         required: the tool's protocol has no "not found" reply, so a missing credential is an error.
-        form: selects the reply's format: a version, or the tool's capabilities.
+        reply_format: selects the reply's format: a version, or the tool's capabilities.
         prompt: the question to the user.
-        cut: the tool truncated the place, so it is matched as a prefix.
-        hidden: the user name may be a secret, so no entry name that contains it is looked up or shown.
+        is_place_truncated: the tool truncated the place, so it is matched as a prefix.
+        is_user_secret: the user name may be a secret, so no entry name that contains it is looked up or shown.
     """
 
     tool: str
-    act: RequestAction
+    action: RequestAction
     places: tuple[str, ...] = ()
     user: str | None = ""
     value: Secret | None = None
-    same: Callable[[Secret], bool] | None = None
-    sole: bool = False
+    matches_value: Callable[[Secret], bool] | None = None
+    single_user: bool = False
     required: bool = False
-    form: str = ""
+    reply_format: str = ""
     prompt: str = ""
-    cut: bool = False
-    hidden: bool = False
+    is_place_truncated: bool = False
+    is_user_secret: bool = False
 
 
 class FoundCredential(NamedTuple):
@@ -66,12 +66,12 @@ class ToolReply(NamedTuple):
     """The reply to a tool: standard output and the exit status.
 
     Attributes:
-        explains: ``data`` contains an error that the tool shows, so nothing is written to standard error.
+        contains_error: ``data`` contains an error that the tool shows, so nothing is written to standard error.
     """
 
     data: bytes = b""
     status: int = 0
-    explains: bool = False
+    contains_error: bool = False
 
 
 def entry_name(tool: str, place: str, user: str = "") -> str:

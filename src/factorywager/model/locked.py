@@ -288,7 +288,7 @@ class LockedBuffer:
         self._view = view[begin:end]
         view.release()
 
-    def doubled(self) -> LockedBuffer:
+    def grow(self) -> LockedBuffer:
         """A buffer of twice the size that begins with these bytes; this one is wiped."""
         view = self.view
         larger = LockedBuffer(2 * len(view))

@@ -50,7 +50,7 @@ def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
     return ask_for_key(record, refs)
 
 
-def make_offline_middleware(seconds: float, *, serves: bool = True) -> OfflineMiddleware:
+def make_offline_middleware(seconds: float, *, is_enabled: bool = True) -> OfflineMiddleware:
     """Return an `OfflineMiddleware` that keeps its keys in the user's own store."""
     from ..middleware.offline import OfflineMiddleware
     from ..stores.registry import open_user_store
@@ -58,7 +58,7 @@ def make_offline_middleware(seconds: float, *, serves: bool = True) -> OfflineMi
     def open_keys(terms: Terms) -> Operations:
         return Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
 
-    return OfflineMiddleware(seconds, open_keys, serves=serves)
+    return OfflineMiddleware(seconds, open_keys, is_enabled=is_enabled)
 
 
 class Operations(BaseOperations):
@@ -146,5 +146,5 @@ class Operations(BaseOperations):
         """
         if self.offline is None:
             return self
-        offline = make_offline_middleware(self.offline.seconds, serves=False)
+        offline = make_offline_middleware(self.offline.seconds, is_enabled=False)
         return self._copy_with(offline=offline, _links=self._links.replacing(self.offline, offline))

@@ -42,11 +42,11 @@ class PreviousVersions(NamedTuple):
 
     Attributes:
         values: by entry, the oldest first.
-        unasked: the entries whose previous versions were not requested from the store.
+        skipped: the entries whose previous versions were not requested from the store.
     """
 
     values: list[PreviousVersion]
-    unasked: set[Ref]
+    skipped: set[Ref]
 
 
 def find_previous_versions(
@@ -54,37 +54,37 @@ def find_previous_versions(
     refs: Collection[Ref],
     known: LeakRecords,
     *,
-    asks: bool = False,
+    fetch_all: bool = False,
     revoked: bool = False,
-    decrypts: bool = False,
+    decrypt: bool = False,
 ) -> Flow[PreviousVersions]:
     """Return the previous versions of these entries that may still be valid.
 
     Args:
         refs: entries, which may be gone by now.
         known: the records of leaked and revoked values.
-        asks: ask a server for all of them, one by one.
+        fetch_all: ask a server for all of them, one by one.
         revoked: return the revoked ones too.
-        decrypts: return protected values too, which may prompt.
+        decrypt: return protected values too, which may prompt.
 
     .. versionadded:: 1.4
     """
     operations = operations.internally("searched for earlier values").stored()
     closed_leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
     found: list[PreviousVersion] = []
-    unasked: set[Ref] = set()
+    skipped: set[Ref] = set()
     for service in sorted({ref.service for ref in refs}):
         names = sorted(ref.name for ref in refs if ref.service == service)
         versions = yield from operations.administer(
             Verb.GET_VERSION, _make_bulk_reader(service, names), service, *names
         )
         if versions is None:
-            wanted = [name for name in names if asks or any(leak.ref == (service, name) for leak in closed_leaks)]
-            unasked |= {Ref(service, name) for name in names if name not in wanted}
+            wanted = [name for name in names if fetch_all or any(leak.ref == (service, name) for leak in closed_leaks)]
+            skipped |= {Ref(service, name) for name in names if name not in wanted}
             versions = yield from _read_one_by_one(operations, service, wanted)
         for name, version, stored in versions:
             ref = Ref(service, name)
-            if stored is None or (is_protected(stored) and not decrypts):
+            if stored is None or (is_protected(stored) and not decrypt):
                 found.append(PreviousVersion(ref, None, version, None))
                 continue
             value = (yield from operations.decrypt(ref, stored)) if is_protected(stored) else stored
@@ -99,7 +99,7 @@ def find_previous_versions(
                 value.wipe()
     matched = [each.leak for each in found]
     found += [PreviousVersion(leak.ref, None, None, leak) for leak in closed_leaks if leak not in matched]
-    return PreviousVersions(found, unasked)
+    return PreviousVersions(found, skipped)
 
 
 def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:

@@ -50,34 +50,32 @@ def read_password(operations: Operations, name: str) -> Flow[Secret | None]:
         value.wipe()
 
 
-def find_candidates(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[ToolEntry]]:
+def find_candidates(operations: Operations, service: str, request: CredentialRequest) -> Flow[list[ToolEntry]]:
     """The entries that may answer, the best first: the most exact place, there the user's own, then one for any user.
 
     Where the user is not known, entries must be listed: those for any user first, then the one that was written last.
     """
-    if question.cut:
-        return (yield from _find_by_prefix(operations, service, question))
-    if question.user is not None and not question.sole and not question.hidden:
-        users = dict.fromkeys((question.user, ""))
+    if request.is_place_truncated:
+        return (yield from _find_by_prefix(operations, service, request))
+    if request.user is not None and not request.single_user and not request.is_user_secret:
+        users = dict.fromkeys((request.user, ""))
         return [
-            ToolEntry(entry_name(question.tool, place, user), place, user)
-            for place in question.places
-            for user in users
+            ToolEntry(entry_name(request.tool, place, user), place, user) for place in request.places for user in users
         ]
-    entries = yield from _find_entries(operations, service, question.tool, lambda place: place in question.places)
-    if question.hidden:
-        entries = [entry for entry in entries if entry.user in (question.user, "")]
-    return [entry for place in question.places for entry in entries if entry.place == place]
+    entries = yield from _find_entries(operations, service, request.tool, lambda place: place in request.places)
+    if request.is_user_secret:
+        entries = [entry for entry in entries if entry.user in (request.user, "")]
+    return [entry for place in request.places for entry in entries if entry.place == place]
 
 
-def _find_by_prefix(operations: Operations, service: str, question: CredentialRequest) -> Flow[list[ToolEntry]]:
+def _find_by_prefix(operations: Operations, service: str, request: CredentialRequest) -> Flow[list[ToolEntry]]:
     """The only entry whose place begins as the question does.
 
     Raises:
         AmbiguousError: there are several.
     """
-    begin = question.places[0].encode(errors="surrogateescape")  # the tool cuts between bytes
-    found = yield from _find_entries(operations, service, question.tool, lambda place: place.encode().startswith(begin))
+    begin = request.places[0].encode(errors="surrogateescape")  # the tool cuts between bytes
+    found = yield from _find_entries(operations, service, request.tool, lambda place: place.encode().startswith(begin))
     if len(found) > 1:
         raise operations.error(
             AmbiguousError,

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .sources.source import SourceAttempt
 
 
-class Composer:
+class ValueComposer:
     """Builds composed values from the outcomes of their inputs.
 
     Args:

@@ -40,7 +40,7 @@ class _NoReport:
         pass
 
 
-class ScanRules:
+class ExclusionRules:
     """The rules for some directories; a rules file in a deeper directory takes precedence (gitignore(5)).
 
     Args:

@@ -312,7 +312,7 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
     layout = resolver.dotenv.by_name.get(declaration.variable)
     primary = None if layout is None else layout.find_primary_file(declaration.variable)
     line = next((each for each in places if primary is not None and each.description == primary.path), None)
-    optional = {item.source for item in declaration.chain if item.goes_on}
+    optional = {item.source for item in declaration.chain if item.continues_on_failure}
     usable = [
         each
         for each in places

@@ -34,7 +34,7 @@ def record_copy(store: str, own: Ref, modified: datetime, team_modified: datetim
         _write_record(store, own, modified.timestamp(), team_modified.timestamp())
 
 
-def redate_copy(store: str, own: Ref, old: datetime, new: datetime) -> None:
+def update_copy_date(store: str, own: Ref, old: datetime, new: datetime) -> None:
     """Keep the record of an entry that got a new date with the same value, as protecting it does."""
     record = _read_record(_locate_record(store, own))
     if record is not None and record[0] == old.timestamp():

@@ -15,7 +15,7 @@ from ..system.files.exchange import FileDraft, read_if_exists
 from ..system.files.private import check_can_make_directory, make_directory, remove
 from ..system.files.reading import FileKind
 from .location import MANIFEST_NAME, PYPROJECT
-from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
+from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
 from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list
 
 _KIND: Final = FileKind(
@@ -75,7 +75,7 @@ class ManifestChange(NamedTuple):
             return "kept"
         if self.before is None:
             if not dry_run:
-                remove(self.path, _KIND.failures)
+                remove(self.path, _KIND.errors)
             return "removed"
         if not dry_run:
             draft = self._draft()
@@ -91,7 +91,7 @@ class ManifestChange(NamedTuple):
         if self.private:
             return
         if self.before is None:
-            check_can_make_directory(os.path.dirname(self.path), _KIND.failures, exists=True)
+            check_can_make_directory(os.path.dirname(self.path), _KIND.errors, exists=True)
         else:
             self._draft().check_writable(self.after)
 
@@ -121,12 +121,12 @@ class ManifestFile(NamedTuple):
 
     Attributes:
         path: absolute.
-        below: the tables above its own: none, or ``tool.factorywager`` of ``pyproject.toml``.
+        parent_tables: the tables above its own: none, or ``tool.factorywager`` of ``pyproject.toml``.
         raw: its bytes.
     """
 
     path: str
-    below: tuple[str, ...]
+    parent_tables: tuple[str, ...]
     raw: bytes
 
     @property
@@ -156,7 +156,7 @@ class ManifestFile(NamedTuple):
             ConflictError: nothing can be added to it as it is written.
         """
         try:
-            return self.plan_change(add_declarations(self.text, declarations, self.below))
+            return self.plan_change(add_declarations(self.text, declarations, self.parent_tables))
         except UneditableManifestError as error:
             hint = f"add a [secrets.{next(iter(declarations))}] table manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
@@ -171,8 +171,8 @@ class ManifestFile(NamedTuple):
             ConflictError: nothing can be added to it as it is written.
         """
         tree = parse_manifest(self.raw, self.path)
-        assert isinstance(tree, ValueTree)  # it is part of a project that was compiled
-        table = (*self.below, "secrets", variable)
+        assert isinstance(tree, ManifestTree)  # it is part of a project that was compiled
+        table = (*self.parent_tables, "secrets", variable)
         lists = [path for path, place in tree.places.items() if f"{place.line}:{place.column}" == position]
         try:
             if lists:
@@ -195,7 +195,7 @@ def find_manifest_in(directory: str) -> ManifestFile | None:
     raw = _read(path)
     if raw is not None and b"factorywager" in raw:
         tree = parse_manifest(raw, path)
-        tool: Any = tree.values.get("tool") if isinstance(tree, ValueTree) else None
+        tool: Any = tree.values.get("tool") if isinstance(tree, ManifestTree) else None
         if isinstance(tool, dict) and "factorywager" in tool:
             return ManifestFile(path, ("tool", "factorywager"), raw)
     return None

@@ -23,7 +23,7 @@ from ..system.repositories import find_worktree_root, list_search_path
 from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
 from .manifest.merging import LayerRole, ManifestLayer
 from .manifest.problem import FilePosition, ManifestProblem
-from .manifest.tree import MAX_MANIFEST_BYTES, ValueTree, parse_manifest
+from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
 
 if TYPE_CHECKING:
     from ..system.branches import Branch
@@ -72,7 +72,7 @@ class ManifestSearch:
         self.problems: list[ManifestProblem] = []
         self._extending: list[str] = []
         self._extended: set[str] = set()
-        self._trees: dict[str, ValueTree | None] = {}
+        self._trees: dict[str, ManifestTree | None] = {}
         self.branch: Branch | None = None
         self.depends_on: list[str] = []
         self._checked_out: list[str] = []  # the folders that have a manifest of their own
@@ -149,7 +149,7 @@ class ManifestSearch:
             self._trees.clear()
         return self.branch is not None
 
-    def _read_main_manifest(self, directory: str) -> ValueTree | None:
+    def _read_main_manifest(self, directory: str) -> ManifestTree | None:
         """A directory's main manifest, which has one of two names."""
         manifest = self._read(os.path.join(directory, MANIFEST_NAME))
         pyproject = self._read(os.path.join(directory, PYPROJECT))
@@ -167,7 +167,7 @@ class ManifestSearch:
             )
         return pyproject.subtree(*_TABLE)
 
-    def _expand_extends(self, directory: str, tree: ValueTree) -> Iterator[ManifestLayer]:
+    def _expand_extends(self, directory: str, tree: ManifestTree) -> Iterator[ManifestLayer]:
         """A manifest after all that it extends; each only once, so that a diamond is read once."""
         project = tree.values.get("project")
         extends = project.get("extends", ()) if isinstance(project, Mapping) else ()
@@ -187,7 +187,7 @@ class ManifestSearch:
         self._extending.pop()
         yield ManifestLayer(tree, directory=directory)
 
-    def _read_extended(self, directory: str, text: Any) -> tuple[str | None, tuple[str, ValueTree] | None]:
+    def _read_extended(self, directory: str, text: Any) -> tuple[str | None, tuple[str, ManifestTree] | None]:
         """The reason why a manifest cannot be extended, or its directory and its values."""
         if not isinstance(text, str):
             return None, None  # reported with the grammar
@@ -208,7 +208,7 @@ class ManifestSearch:
             else (f"cannot extend {text}: file not found", None)
         )
 
-    def _read(self, path: str, *, in_checkout: bool = True) -> ValueTree | None:
+    def _read(self, path: str, *, in_checkout: bool = True) -> ManifestTree | None:
         if path not in self._trees:
             self.checked_paths.append(path)
             raw = read_owned(path, MAX_MANIFEST_BYTES + 1, _FAILURES, found_from=self._start if in_checkout else None)
@@ -216,13 +216,16 @@ class ManifestSearch:
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
                 committed = None if os.path.basename(path) == LOCAL_MANIFEST_NAME else self.branch.read(path)
                 if committed is not None:
-                    raw, display_name = committed, f"{self.branch.name}:{self.branch.name_file(path).partition(':')[2]}"
+                    raw, display_name = (
+                        committed,
+                        f"{self.branch.name}:{self.branch.format_blob_name(path).partition(':')[2]}",
+                    )
             tree = None if raw is None else parse_manifest(raw, display_name)
             if isinstance(tree, ManifestProblem):
                 if os.path.basename(path) != PYPROJECT or b"factorywager" in (raw or b""):
                     self.problems.append(tree)
                 tree = (
-                    ValueTree(display_name, {}, {(): FilePosition(display_name)})
+                    ManifestTree(display_name, {}, {(): FilePosition(display_name)})
                     if os.path.basename(path) != PYPROJECT
                     else None
                 )
@@ -230,7 +233,7 @@ class ManifestSearch:
         return self._trees[path]
 
 
-def _ends_search(tree: ValueTree, *, in_repository: bool) -> bool:
+def _ends_search(tree: ManifestTree, *, in_repository: bool) -> bool:
     """Whether the search stops at this manifest."""
     project = tree.values.get("project")
     keys = project if isinstance(project, Mapping) else {}

@@ -109,7 +109,7 @@ def format_profile_command(manifest: Manifest, command: str) -> str:
 
 def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
     """The variables among these that have a value in a dotenv file, and whether that looks like a secret."""
-    from ..formats.classification import find_suspicion, is_value
+    from ..formats.classification import find_suspicion, is_literal_value
     from ..formats.dotenv import read_values
     from ..system.files.reading import read_regular_file
 
@@ -118,7 +118,9 @@ def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:
     except (OSError, FactoryWagerError):
         return {}
     return {
-        name: find_suspicion(name, values[name]) is not None for name in names if is_value(name, values.get(name) or "")
+        name: find_suspicion(name, values[name]) is not None
+        for name in names
+        if is_literal_value(name, values.get(name) or "")
     }
 
 

@@ -231,9 +231,9 @@ class Resolver:
             if files_first:
                 self.dotenv.relax_absent(outcomes)
         if any(name not in outcomes for name in needed):
-            from .composition import Composer
+            from .composition import ValueComposer
 
-            Composer(self._validate, self._report_missing).complete(needed, outcomes)
+            ValueComposer(self._validate, self._report_missing).complete(needed, outcomes)
         for name, declaration in wanted.items():
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):

@@ -49,14 +49,14 @@ def read_rotation_statuses(
 
 def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
     kind = load_journal_kind("rotations")
-    if kind is None or kind.states is None:
+    if kind is None or kind.list_states is None:
         return {}
     records = JournalReader.of(operations, kind)
     try:
         journals = yield from records.journals()
     finally:
         records.close()
-    return {ref: state for each in journals if each.unfinished for ref, state in kind.states(each).items()}
+    return {ref: state for each in journals if each.unfinished for ref, state in kind.list_states(each).items()}
 
 
 def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:

@@ -101,7 +101,10 @@ def _read_variables(
 
 def _drop_positions(values: Sequence[FoundValue]) -> list[FoundValue]:
     """The values without their places in the plaintext, which is in no file.  All count as secrets."""
-    return [found._replace(line=None, places=(), other_places=(), others=(), secret=True) for found in values]
+    return [
+        found._replace(line=None, places=(), overridden_places=(), overridden_values=(), secret=True)
+        for found in values
+    ]
 
 
 def _explain_failure(status: int, title: str, kind: str) -> FactoryWagerError:

@@ -33,7 +33,7 @@ def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
     if file is None:
         raise ConflictError(f"no manifest found in the directory of {FILE}", hint=MANUAL_SETUP_HINT)
     try:
-        text = add_team_source(file.text, file.below)
+        text = add_team_source(file.text, file.parent_tables)
     except (UneditableManifestError, ValueError) as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
     file.plan_change(text).write(dry_run=dry_run)

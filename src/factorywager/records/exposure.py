@@ -32,7 +32,7 @@ def mentions_secret(kind: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> 
     )
 
 
-def has_moved_login(items: Sequence[Mapping[str, Any]], saved: Mapping[str, bytes], ref: Ref) -> bool:
+def may_have_stored_entry(items: Sequence[Mapping[str, Any]], saved: Mapping[str, bytes], ref: Ref) -> bool:
     """Return whether an integration may have stored an entry. Its ``--undo`` also works without a journal."""
     if "run" in saved:
         return [*ref] in json.loads(saved["run"])["entries"]
@@ -57,4 +57,4 @@ class ValueSearch:
             return True
         masker = Masker(self._forms, PurePythonFinder)
         masker.mask_text(data)
-        return bool(masker.hidden)
+        return bool(masker.masked_counts)

@@ -99,19 +99,19 @@ class JournalKind(NamedTuple, Generic[Item]):
 
     Attributes:
         name: a plural noun, for the directory and for messages: ``migrations``.
-        one: its singular, for messages: ``migration``.
+        singular: its singular, for messages: ``migration``.
         codec: how its items are serialized.
         legacy: its legacy layout, or ``None`` if it never had one.
-        moved: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
-        states: returns the state of each secret in an unfinished run, for `fw list`; ``None`` if it shows none.
+        relocate: updates an item's paths after the home directory has moved; ``None`` if items have no paths.
+        list_states: returns the state of each secret in an unfinished run, for `fw list`; ``None`` if it shows none.
     """
 
     name: str
-    one: str
+    singular: str
     codec: Codec[Item]
     legacy: LegacyJournalKind | None = None
-    moved: Callable[[Item, HomeRelocation], Item] | None = None
-    states: Callable[[Journal[Item]], Mapping[Ref, str]] | None = None
+    relocate: Callable[[Item, HomeRelocation], Item] | None = None
+    list_states: Callable[[Journal[Item]], Mapping[Ref, str]] | None = None
 
 
 class JournalReader(Generic[Item]):
@@ -189,7 +189,7 @@ class JournalReader(Generic[Item]):
         raw = {name: _bytes(value) for name, value in records.items() if not name.endswith(_HOME)}
         found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)]
         found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda journal: journal.identity)]
-        if (relocate := self.kind.moved) is None:
+        if (relocate := self.kind.relocate) is None:
             return found
         homes = {name: value for name, value in records.items() if name.endswith(_HOME)}  # those that can be read
         relocations = [
@@ -285,7 +285,7 @@ class JournalReader(Generic[Item]):
         writer_lock = yield from lock_records(
             self.directory,
             terms,
-            busy=f"another {self.kind.one} did not finish",
+            busy=f"another {self.kind.singular} did not finish",
             hint="wait for it to finish, or increase the timeout (timeout=)",
         )
         try:
@@ -346,7 +346,8 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         raise ArgumentValueError(
-            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the {kind.one}",
+            f"the {store.name} store is lost when this process exits, so it cannot keep a record of the "
+            f"{kind.singular}",
             hint="choose a different store with FACTORYWAGER_STORE",
         )
     records = JournalReader.of(operations, kind)

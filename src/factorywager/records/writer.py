@@ -81,7 +81,7 @@ class JournalWriter(Generic[Item]):
             for name, ref in protected.items():
                 saved[name] = yield from self._encrypt(ref, saved[name])
         values = {saved_value_name(journal, name): value for name, value in saved.items()}
-        if self.records.kind.moved is not None:
+        if self.records.kind.relocate is not None:
             values[saved_value_name(journal, HOME_NAME)] = encode_current_home()
         values[journal_name(journal)] = Secret(encode_journal(journal, self.records.kind.codec))
         self.changed.add(journal.identity)

@@ -26,14 +26,14 @@ class EnvironmentRequest(NamedTuple):
     Attributes:
         files: .env files; a later one's variables stand above an earlier one's.
         only: the only variables that are given; all if empty.
-        besides: variables that the program may not see.
+        excluded_names: variables that the program may not see.
         inherit: whether the program gets the caller's environment.
         given: the only variables that get the value of a reference; ``None`` for all.
     """
 
     files: Sequence[str] = ()
     only: Sequence[str] = ()
-    besides: Sequence[str] = ()
+    excluded_names: Sequence[str] = ()
     inherit: bool = True
     given: Collection[str] | None = None
 
@@ -44,15 +44,15 @@ class ChildEnvironment(NamedTuple):
     Attributes:
         environment: all variables.
         secret: the values that are secrets, by the variables that hold them.
-        written: the variables that a file of variables holds as they are.
-        left: the variables whose references were not followed (`EnvironmentRequest.given`).
+        file_literals: the variables that a file of variables holds as they are.
+        unresolved: the variables whose references were not followed (`EnvironmentRequest.given`).
         spellings: the names as the files and the manifest have them; see `respell_names`.
     """
 
     environment: dict[bytes, bytes]
     secret: Mapping[bytes, bytes]
-    written: Mapping[bytes, bytes]
-    left: Sequence[bytes] = ()
+    file_literals: Mapping[bytes, bytes]
+    unresolved: Sequence[bytes] = ()
     spellings: Sequence[str] = ()
 
     def __repr__(self) -> str:
@@ -72,7 +72,7 @@ def prepare_environment(
 
     Raises:
         NotFoundError: a file is not there, or references lead to no entry.
-        ArgumentValueError: a name of ``only`` or ``besides`` is not one of the variables.
+        ArgumentValueError: a name of ``only`` or ``excluded_names`` is not one of the variables.
         CorruptError: a file, or a reference, cannot be read, or a tool's own file wants a value that it cannot take.
         StoreError: the store failed.
     """
@@ -178,7 +178,7 @@ def _list_withheld(
     Raises:
         ArgumentValueError: a name is not one of the variables.
     """
-    only, excluded = ({*map(encode_name, names)} for names in (request.only, request.besides))
+    only, excluded = ({*map(encode_name, names)} for names in (request.only, request.excluded_names))
     unknown = [*(only - {*available}), *(excluded - {*available, *parent})]
     if unknown:
         names = ", ".join(sorted(name.decode(errors="backslashreplace") for name in unknown))

@@ -68,7 +68,7 @@ def match_declared(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
 
 
 def select_declared(
-    manifest: Manifest, scope: str | None, only: Iterable[str], besides: Iterable[str], level: str = "run"
+    manifest: Manifest, scope: str | None, only: Iterable[str], excluded_names: Iterable[str], level: str = "run"
 ) -> list[str]:
     """The declared variables that a program may see.
 
@@ -76,15 +76,15 @@ def select_declared(
         level: see `list_deliverable`.
         only: the only variables that it is given, declared or not; all if empty.  A value that is delivered as a file
             has two names: its declaration's, and the variable that holds the path.
-        besides: variables that it may not see, declared or not.
+        excluded_names: variables that it may not see, declared or not.
 
     Raises:
         ArgumentValueError: there is no such scope.
     """
     declarations = manifest.declarations
     by_path_variable = {each.file.variable: name for name, each in declarations.items() if each.file is not None}
-    only, besides = ([by_path_variable.get(name, name) for name in names] for names in (only, besides))
-    excluded = [name for name in besides if name in declarations]
+    only, excluded_names = ([by_path_variable.get(name, name) for name in names] for names in (only, excluded_names))
+    excluded = [name for name in excluded_names if name in declarations]
     admitted = [name for name in only if name in declarations]
     if only and not admitted:
         return []

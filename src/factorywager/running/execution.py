@@ -17,7 +17,9 @@ def execute_plan(plan: RunPlan, resources: RunResources) -> int:
     session = resources.session
     if resources.leases is not None and not resources.leases.leases:
         resources.end_leases()
-    has_work_left = resources.may_replan or resources.value_files is not None or resources.request.contain or plan.masks
+    has_work_left = (
+        resources.may_replan or resources.value_files is not None or resources.request.contain or plan.masks_output
+    )
     replaces_process = not (sys.platform == "win32" or has_work_left)
     try:
         program = resources.make_program(plan.given, will_exec=replaces_process)
@@ -42,7 +44,7 @@ def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
         resources.leases.begin()
     if resources.watch is not None:
         resources.watch.begin(plan.given)
-    command = SupervisedCommand(resources, masks=plan.masks)
+    command = SupervisedCommand(resources, masks_output=plan.masks_output)
     supervisor, status = command.run(program, plan.given)
     resources.close_files()
     resources.end_leases()

@@ -36,7 +36,7 @@ class OutputMasking:
 
     def __init__(self, prepared: ChildEnvironment, mask: str | None = None) -> None:
         values = {
-            **{name: value for name, value in prepared.written.items() if looks_secret(name, value)},
+            **{name: value for name, value in prepared.file_literals.items() if looks_secret(name, value)},
             **prepared.secret,
         }
         named = respell_names(values, prepared.spellings)
@@ -73,7 +73,7 @@ class OutputMasking:
     def masked_counts(self) -> Counter[tuple[str, str]]:
         """The number of times that each value was hidden, by its name and the stream's."""
         return Counter(
-            {(name, stream): count for stream, masker in self._maskers for name, count in masker.hidden.items()}
+            {(name, stream): count for stream, masker in self._maskers for name, count in masker.masked_counts.items()}
         )
 
 
@@ -128,7 +128,7 @@ class MaskEngine:
 
         fillers = [_make_filler(number) for number in range(_MIN_PATTERNS - len(patterns))]
         expressions = [pattern.expression for pattern in (*patterns, *fillers)]
-        in_either_case = [pattern.either_case for pattern in (*patterns, *fillers)]
+        in_either_case = [pattern.ignores_case for pattern in (*patterns, *fillers)]
         self._database: Any = compile_patterns(expressions, in_either_case) if patterns else None
         self._found: list[tuple[int, int]] = []
         found = self._found

@@ -33,13 +33,13 @@ class CommandInput(NamedTuple):
 
     Attributes:
         prepared: its environment.
-        of_npm: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
+        npmrc: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
     """
 
     argv: Sequence[str]
     prepared: ChildEnvironment
     files: Sequence[tuple[DeliveryFile, bytes]]
-    of_npm: bytes | None = None
+    npmrc: bytes | None = None
     origins: Mapping[bytes, VariableOrigin] = {}  # for the record
 
     def __repr__(self) -> str:
@@ -50,7 +50,7 @@ class RunPlan(NamedTuple):
     """What `execute_plan` starts, and what the user should know about it.
 
     Attributes:
-        masks: whether secrets are hidden in the command's output.
+        masks_output: whether secrets are hidden in the command's output.
         is_empty: whether the command gets nothing, and the user has not been told why.
         overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about the files that a script need not see on every run.
@@ -58,7 +58,7 @@ class RunPlan(NamedTuple):
     """
 
     given: CommandInput
-    masks: bool
+    masks_output: bool
     project: Project | None
     is_empty: bool
     overriding: Mapping[bytes, bytes]
@@ -76,7 +76,7 @@ class _ResolvedCommand(NamedTuple):
     argv: Sequence[str]
     project: Project | None = None
     scope: str | None = None
-    masks: bool = False
+    masks_output: bool = False
     profile: str | None = None  # of a command in the manifest
 
 
@@ -98,12 +98,12 @@ def build_plan(resources: RunResources) -> RunPlan:
     unlocker.announce(lambda: _list_referred(resources, command, parent))
     declared = None if is_brokered else _find_declared(resources, command, warnings, advice, mentions)
     tracker = OriginTracker(command.project, resources.session.settings, declared)
-    kept = [*request.besides, *(() if broker is None else broker.given)]
+    kept = [*request.excluded_names, *(() if broker is None else broker.given)]
     parent = tracker.remove_replaced(parent, kept, everything=broker is not None)
     allowed = () if is_brokered else None if broker is None else broker.given
     if command.project is None and not request.env_file:
         warnings += _check_dotenv_references(parent)
-    wanted = EnvironmentRequest(request.env_file, request.only, request.besides, not request.no_inherit, allowed)
+    wanted = EnvironmentRequest(request.env_file, request.only, request.excluded_names, not request.no_inherit, allowed)
     prepared, npmrc = _prepare(resources, command.argv, parent, wanted, declared, warnings)
     if broker is not None or any("codex" in word for word in command.argv):
         from .shared_servers import avoid_codex_server
@@ -115,7 +115,7 @@ def build_plan(resources: RunResources) -> RunPlan:
         prepared = prepared._replace(environment={**prepared.environment, **selected})
     if any(b"op://" in value for value in prepared.environment.values()):
         warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
-    is_chosen = request.env_file or request.only or request.besides or command.scope
+    is_chosen = request.env_file or request.only or request.excluded_names or command.scope
     has_values = prepared.secret or (
         declared is not None and (declared.values or declared.files or declared.is_imported)
     )
@@ -123,7 +123,7 @@ def build_plan(resources: RunResources) -> RunPlan:
     origins = tracker.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
     return RunPlan(
         CommandInput(command.argv, prepared, () if declared is None else declared.files, npmrc, origins),
-        request.masks or command.masks,
+        request.masks_output or command.masks_output,
         command.project,
         not (is_chosen or has_values or warnings or broker is not None),
         {name: value for name, value in overriding.items() if parent.get(name) != value},
@@ -144,7 +144,9 @@ def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: M
         written = read_values(read_regular_file(path, 1 << 24), path, {})
         variables |= {encode_name(name): os.fsencode(value) for name, value in written.items()}
     hidden = {
-        *map(encode_name, [*request.besides, *(command.project.manifest.declarations if command.project else ())])
+        *map(
+            encode_name, [*request.excluded_names, *(command.project.manifest.declarations if command.project else ())]
+        )
     }
     admitted = {*map(encode_name, request.only)} or {*variables}
     if broker is not None:
@@ -205,13 +207,17 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Resolv
         *filter(None, [trust.locate_record(project)]),
     ]
     trust.require(project, f"@{name} was not run")
-    masks, watch_mode = bool(definition.get("mask")), definition.get("watch", "no")
+    masks_output, watch_mode = bool(definition.get("mask")), definition.get("watch", "no")
     if watch_mode != "no":
         resources.start_watch(
             watch_mode, definition.get("signal") or ("SIGTERM" if watch_mode == "restart" else "SIGHUP")
         )
     return _ResolvedCommand(
-        [*definition["run"], *request.command[1:]], project, request.scope or definition.get("scope"), masks, profile
+        [*definition["run"], *request.command[1:]],
+        project,
+        request.scope or definition.get("scope"),
+        masks_output,
+        profile,
     )
 
 
@@ -226,24 +232,24 @@ def _find_declared(
 
     session, request, broker = resources.session, resources.request, resources.broker
     manifest = project.manifest
-    only, besides = match_declared(request.only, manifest), match_declared(request.besides, manifest)
-    names = select_declared(manifest, command.scope, only, besides, "run" if broker is None else "broker")
+    only, excluded_names = match_declared(request.only, manifest), match_declared(request.excluded_names, manifest)
+    names = select_declared(manifest, command.scope, only, excluded_names, "run" if broker is None else "broker")
     if broker is not None:
         names = broker.select_variables(project, names)
-    resources.open_for(manifest, names)
+    resources.open_for_declarations(manifest, names)
     leases = None if resources.leases is None else resources.leases.leases
     resolver = current.create_resolver(session, project, resources.ask, leases)
     imported = None
     if manifest.dotenvs or manifest.members:
         from ..project.dotenv.delivery import DeliveryRequest, make_name_filter
 
-        admits = make_name_filter(manifest, names, only, besides, is_scoped=command.scope is not None)
+        may_deliver = make_name_filter(manifest, names, only, excluded_names, is_scoped=command.scope is not None)
         imported = DeliveryRequest(
             resolver.environment,
             warnings.append,
             command.argv,
-            named=only,
-            admits=admits if broker is None else lambda name: name in broker.given and admits(name),
+            requested=only,
+            may_deliver=may_deliver if broker is None else lambda name: name in broker.given and may_deliver(name),
             callers_first=not request.no_inherit,
             advise=advice.append,
             mention=mentions.append,
@@ -290,7 +296,7 @@ def _check_op(
     if runs_op(argv):
         return []
     if written := [
-        os.fsdecode(name) for name, value in prepared.written.items() if has_op_reference(os.fsdecode(value))
+        os.fsdecode(name) for name, value in prepared.file_literals.items() if has_op_reference(os.fsdecode(value))
     ]:
         return [
             f"{describe_unresolved(written, 'the env file')}; run `fw import {' '.join(map(quote_argument, files))}` "
@@ -322,7 +328,7 @@ def _prepare(
         npm_references = list_npm_references(parent)
         parent = {**parent, **npm_references}
         if not wanted.only and (skipped := session.run(find_unneeded_logins(session.operations, argv, npm_references))):
-            wanted = wanted._replace(besides=[*wanted.besides, *skipped])
+            wanted = wanted._replace(excluded_names=[*wanted.excluded_names, *skipped])
             warnings.append(
                 f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
                 f"npm command in that script with `fw run`"

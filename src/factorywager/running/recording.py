@@ -66,7 +66,7 @@ class OriginTracker:
                 if variables.get(name) == value
             }
         given_origin: VariableOrigin = (GIVEN, service, "", 1)
-        origins = dict.fromkeys((*prepared.written, *prepared.secret), given_origin) | fresh
+        origins = dict.fromkeys((*prepared.file_literals, *prepared.secret), given_origin) | fresh
         parent = read_own_environment()
         caller_variables = (
             parent

@@ -38,10 +38,10 @@ class RunRequest(NamedTuple):
     scope: str | None
     has_profile: bool
     only: Sequence[str]
-    besides: Sequence[str]
+    excluded_names: Sequence[str]
     no_inherit: bool
     env_file: Sequence[str]
-    masks: bool
+    masks_output: bool
     mask_with: str | None
     mask_report: bool
     contain: bool
@@ -160,7 +160,7 @@ class RunResources:
         )
         self.watch.start()
 
-    def open_for(self, manifest: Manifest, names: Sequence[str]) -> None:
+    def open_for_declarations(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
         if self.value_files is None and variables and os.name != "nt":  # Unix forks, which must precede the values
@@ -195,11 +195,11 @@ class RunResources:
         environment |= write_record(environment, command_input.origins)
         if is_wsl() and not self.request.contain:
             environment |= _share_with_windows(command_input, environment, paths)
-        if command_input.of_npm is not None:
+        if command_input.npmrc is not None:
             from .npm_credentials import serve_global_npmrc
 
             self.npm_files = serve_global_npmrc(
-                command_input.argv[0], environment, command_input.of_npm, self.npm_files, inherited=will_exec
+                command_input.argv[0], environment, command_input.npmrc, self.npm_files, inherited=will_exec
             )
         environment = respell_names(environment, command_input.prepared.spellings)
         program = Program([os.fsencode(word) for word in command_input.argv], environment)
@@ -268,7 +268,10 @@ def _share_with_windows(
 ) -> dict[bytes, bytes]:
     """``WSLENV`` for what the command is given, and for the caller's own values of the project's variables."""
     prepared = command_input.prepared
-    names = [*map(os.fsdecode, (*command_input.origins, *prepared.secret, *prepared.written)), *prepared.spellings]
+    names = [
+        *map(os.fsdecode, (*command_input.origins, *prepared.secret, *prepared.file_literals)),
+        *prepared.spellings,
+    ]
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     shared = share_with_windows(texts, names, [*map(os.fsdecode, paths)])
     return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}

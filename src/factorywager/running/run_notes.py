@@ -118,7 +118,7 @@ def _has_literal_value(raw: bytes, lines: Collection[bytes], name: bytes, value:
 
 
 def _find_differing(raw: bytes, file: str, variables: Mapping[bytes, bytes]) -> list[str]:
-    from ..formats.classification import is_value
+    from ..formats.classification import is_literal_value
     from ..formats.dotenv import read_values
 
     try:
@@ -130,4 +130,4 @@ def _find_differing(raw: bytes, file: str, variables: Mapping[bytes, bytes]) -> 
         for name, value in variables.items()
         if (other := values.get(name.decode())) and other.encode() != value
     }
-    return [name for name, other in differing.items() if is_value(name, other)]
+    return [name for name, other in differing.items() if is_literal_value(name, other)]

@@ -32,13 +32,17 @@ class VariableSelection:
         ArgumentValueError: there is no such scope or variable.
     """
 
-    def __init__(self, resolver: Resolver, scope: str | None, only: Sequence[str], besides: Sequence[str]) -> None:
+    def __init__(
+        self, resolver: Resolver, scope: str | None, only: Sequence[str], excluded_names: Sequence[str]
+    ) -> None:
         self._resolver, self._only = resolver, only
         known = resolver.list_settings()
-        named, excluded = ([name for name in names if name not in known] for names in (only, besides))
+        named, excluded = ([name for name in names if name not in known] for names in (only, excluded_names))
         declared = list_deliverable(resolver.manifest, "run", scope, named, excluded)
         self.declared = declared if named or not only else []
-        self.settings = [name for name in known if (name in only if only else scope is None) and name not in besides]
+        self.settings = [
+            name for name in known if (name in only if only else scope is None) and name not in excluded_names
+        ]
 
     def read_settings(self, warn: Callable[[str], None], *, unlock: bool = True) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of the settings, and warn of each one that has to be skipped."""

@@ -61,6 +61,8 @@ def build_standalone_plan(resources: RunResources, parent: Mapping[bytes, bytes]
     # Gemini CLI passes an unset variable on as an empty one.
     blank = [name for name, value in parent.items() if not value and name.startswith(PREFIX.encode())]
     prepared = ChildEnvironment(build_environment(parent, {name: found[name] for name in variables}, blank), found, {})
-    masks = request.masks or is_brokered  # the agent passes the output on to its model
+    masks_output = request.masks_output or is_brokered  # the agent passes the output on to its model
     origins = OriginTracker(None, session.settings, None).find_origins(prepared)
-    return RunPlan(CommandInput([program, *arguments], prepared, (), None, origins), masks, None, False, {}, (), ())
+    return RunPlan(
+        CommandInput([program, *arguments], prepared, (), None, origins), masks_output, None, False, {}, (), ()
+    )

@@ -26,23 +26,23 @@ class SupervisedCommand:
     """Runs a command, masks its output if asked to, and restarts it when its values change.
 
     Args:
-        masks: whether to hide the secret values in its output.
+        masks_output: whether to hide the secret values in its output.
     """
 
-    def __init__(self, resources: RunResources, *, masks: bool) -> None:
+    def __init__(self, resources: RunResources, *, masks_output: bool) -> None:
         self._output = resources.session.output
         self._options = resources.request
         self._make_program = resources.make_program
         self._watch = resources.watch
         self._show = resources.show_text
-        self._masks = masks
+        self._masks_output = masks_output
         self._masked_counts: Counter[tuple[str, str]] = Counter()
 
     def run(self, program: Program, given: CommandInput) -> tuple[Supervisor, int]:
         """Run the command, and again each time that its values change; returns its last supervisor and its status."""
         previous: tuple[Program, CommandInput] | None = None
         while True:
-            masking = self._create_masking(given.prepared) if self._masks else None
+            masking = self._create_masking(given.prepared) if self._masks_output else None
             make_masker = None if masking is None else masking.create_masker
             if sys.platform == "win32":
                 supervisor = Supervisor(program, make_masker, self._watch, self._show)

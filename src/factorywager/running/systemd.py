@@ -25,7 +25,8 @@ def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: 
         finished = RunProcess(command, deadline, stdin_data=value).perform()
         if finished.status != 0:
             raise PlatformError(
-                f"cannot encrypt {name}: {finished.complaint or f'systemd-creds exited with status {finished.status}'}",
+                f"cannot encrypt {name}: "
+                f"{finished.error_line or f'systemd-creds exited with status {finished.status}'}",
                 hint="run this as root; only root can read the machine's encryption key",
             )
         parts.append(finished.output.decode())

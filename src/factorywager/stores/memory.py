@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Any, TypeAlias
 
 from ..errors import SecretReleasedError
-from ..flow import Flow, OneAtATime, forks
+from ..flow import Flow, NonReentrantMutex, forks
 from ..model import Info, Ref, Secret, Version
 from ..model.named_tuple import NamedTuple
 from .abilities import Formers, Stamp, Stamps, Watch, no_version, revised
@@ -50,7 +50,7 @@ class MemoryStore:
 
     def after_fork(self) -> None:
         """Replace the lock, which a thread of the parent may hold.  The values stay behind in the parent."""
-        self._lock = OneAtATime("the memory store")
+        self._lock = NonReentrantMutex("the memory store")
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         yield from _no_effect()
@@ -222,7 +222,7 @@ class ProcessMemory(MemoryStore):
 
 
 @functools.cache
-def of_this_process() -> ProcessMemory:
+def get_process_store() -> ProcessMemory:
     """Return the memory store that the whole process shares."""
     return ProcessMemory()
 

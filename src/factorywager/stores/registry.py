@@ -125,7 +125,7 @@ BUILT_IN: Final = (
     BuiltInProvider(
         "forwarded", "secrets that `fw project ssh` or `fw project forward` serves, read-only", _open_forwarded
     ),
-    BuiltInProvider("memory", "an in-memory store for tests", "memory:of_this_process"),
+    BuiltInProvider("memory", "an in-memory store for tests", "memory:get_process_store"),
 )
 BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
 

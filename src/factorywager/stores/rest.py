@@ -93,7 +93,7 @@ class ServiceErrors:
     Args:
         service: as part of a sentence: ``the Key Vault``.
         known_errors: the class, message and hint of errors, by a response's kind or status.
-        refused: the hint for every other response.
+        rejected_hint: the hint for every other response.
         unavailable_hint: the hint while the service is not available.
     """
 
@@ -103,13 +103,13 @@ class ServiceErrors:
         service: str,
         known_errors: Mapping[str | int, tuple[type[StoreError], str, str]],
         *,
-        refused: str,
+        rejected_hint: str,
         unavailable_hint: str = "try again later",
     ) -> None:
         self._store = store
         self._service = service
         self._known_errors = known_errors
-        self._rejected_hint = refused
+        self._rejected_hint = rejected_hint
         self._unavailable_hint = unavailable_hint
 
     def __call__(self, response: RestResponse) -> StoreError:
@@ -209,7 +209,7 @@ class RestClient:
         self.identity.client.close()
         self.identity.forget()
 
-    def ask(
+    def request(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None, action: str = ""
     ) -> Flow[RestResponse]:
         """Send an idempotent request with retries, and return the final response.

@@ -35,9 +35,9 @@ class Branch(NamedTuple):
 
     def read(self, path: str) -> bytes | None:
         """The branch's version of a file in the worktree; ``None`` if it has none."""
-        return _run_git(self.top, "cat-file", "blob", self.name_file(path))
+        return _run_git(self.top, "cat-file", "blob", self.format_blob_name(path))
 
-    def name_file(self, path: str) -> str:
+    def format_blob_name(self, path: str) -> str:
         """A file of the worktree as git names it on this branch."""
         return f"{self.ref}:{os.path.relpath(path, self.top).replace(os.sep, '/')}"
 
@@ -71,7 +71,7 @@ def find_branch(
     trunks = [ref for name in _TRUNKS if (ref := f"refs/heads/{name}") in committed_refs]
     refs = dict.fromkeys(["HEAD", *trunks, *(f"{_REMOTE}/{name}" for name in _TRUNKS), *committed_refs])
     files = [(Branch(top, ref), path) for ref in refs for path in paths]
-    names = os.fsencode("".join(f"{branch.name_file(path)}\n" for branch, path in files))
+    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
     answers = _run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) or b""
     read_blob = cache(lambda name: _run_git(top, "cat-file", "blob", name) or b"")
     for (branch, path), answer in zip(files, answers.split(b"\n"), strict=False):

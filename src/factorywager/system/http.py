@@ -65,7 +65,7 @@ class HttpClient:
         more_authorities: additional CAs to trust, in the same formats.
         certificate: a client certificate and its unencrypted key; see `http_network.load_client_certificate`.
         proxy: the host and port of a CONNECT proxy; by default, taken from the environment.
-        thorough: see `http_network.find_proxy`.
+        like_requests: see `http_network.find_proxy`.
         name: the host name to verify certificates against; by default, the URL's host.
         unix_socket: the path that all ``http://`` requests go to, whatever their host.
         untrusted_hint: replaces the usual hint when a server's certificate is not trusted.
@@ -80,7 +80,7 @@ class HttpClient:
         more_authorities: Sequence[str] = (),
         certificate: tuple[str, str] | None = None,
         proxy: tuple[str, int] | Proxy | None = None,
-        thorough: bool = False,
+        like_requests: bool = False,
         name: str | None = None,
         unix_socket: str | None = None,
         untrusted_hint: str | None = None,
@@ -91,7 +91,7 @@ class HttpClient:
         self._more_authorities = more_authorities
         self._certificate = certificate
         self._proxy = None if proxy is None else Proxy(*proxy)
-        self._thorough = thorough
+        self._like_requests = like_requests
         self._name = name
         self._context: ssl.SSLContext | None = None
         self._idle: list[HttpConnection] = []
@@ -121,7 +121,7 @@ class HttpClient:
                 connection.close()
         if not origin.secure:
             return HttpConnection(origin, None, self._proxy, unix_socket=self.unix_socket)
-        proxy = self._proxy or find_proxy(origin.host, origin.port, thorough=self._thorough)
+        proxy = self._proxy or find_proxy(origin.host, origin.port, like_requests=self._like_requests)
         return HttpConnection(origin, self._tls(), proxy, self._name)
 
     def keep(self, connection: HttpConnection) -> None:

@@ -123,7 +123,7 @@ class HttpConnection:
     def _open_tunnel(self, proxy: Proxy, sock: Socket) -> None:
         """Have the proxy connect us (RFC 9110 §9.3.6)."""
         target = f"{self._host}:{self.origin.port}"
-        login = {} if proxy.login is None else {"Proxy-Authorization": proxy.login}
+        login = {} if proxy.authorization is None else {"Proxy-Authorization": proxy.authorization}
         sock.sendall(encode_request_head("CONNECT", target, target, login, None))
         status = ResponseHead(ReceiveBuffer(sock)).status
         if not 200 <= status < 300:

@@ -31,35 +31,36 @@ class Proxy(NamedTuple):
     """An HTTP proxy that is used with CONNECT.
 
     Attributes:
-        login: the value of the ``Proxy-Authorization`` header, which is secret.
+        authorization: the value of the ``Proxy-Authorization`` header, which is secret.
         variable: the environment variable that it came from, for hints.
     """
 
     host: str
     port: int
-    login: str | None = None
+    authorization: str | None = None
     variable: str = ""
 
     def __repr__(self) -> str:
         return f"<proxy {self.host}:{self.port}>"
 
 
-def find_proxy(host: str, port: int, *, thorough: bool) -> Proxy | None:
+def find_proxy(host: str, port: int, *, like_requests: bool) -> Proxy | None:
     """The proxy through which a server is reached with TLS; ``None`` if there is none, or none for this server.
 
     Args:
-        thorough: as `requests` and boto3 look: also in the system's own settings on macOS and Windows, and for servers
+        like_requests: as `requests` and boto3 look: also in the system's own settings on macOS and Windows, and for
+        servers
             on this machine.  Programs in Go do neither.
 
     Raises:
         ArgumentValueError: it is named in a way that cannot be used.
     """
     url, no_proxy = read_proxy_variables(os.environ)
-    if url is None and thorough and sys.platform in ("darwin", "win32"):
+    if url is None and like_requests and sys.platform in ("darwin", "win32"):
         from urllib.request import getproxies, proxy_bypass
 
         url = None if proxy_bypass(host) else getproxies().get("https")
-    if not url or matches_no_proxy(host, port, no_proxy) or (not thorough and is_localhost(host)):
+    if not url or matches_no_proxy(host, port, no_proxy) or (not like_requests and is_localhost(host)):
         return None
     return parse_proxy_url(url, "HTTPS_PROXY")
 

@@ -27,17 +27,17 @@ class InstalledTimer(NamedTuple):
 
     Attributes:
         words: its command line.
-        diagnosis: a clause that tells the user where to find its errors.
+        log_hint: a clause that tells the user where to find its errors.
         path: the file that defines it; ``None`` for cron.
-        skips_sleep: whether a run is dropped while the computer sleeps, as in the launchd agents of 1.4.0.
+        skips_runs_during_sleep: whether a run is dropped while the computer sleeps, as in the launchd agents of 1.4.0.
     """
 
     directory: str
     words: Sequence[str]
     environment: Mapping[str, str]
-    diagnosis: str
+    log_hint: str
     path: Path | None = None
-    skips_sleep: bool = False
+    skips_runs_during_sleep: bool = False
 
 
 def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:

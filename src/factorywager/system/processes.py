@@ -40,13 +40,13 @@ class ProcessResult(NamedTuple):
     Attributes:
         status: its exit status; minus the signal's number if a signal ended it.
         output: its standard output.
-        complaint: the first line of its standard error that is neither empty nor a warning.
+        error_line: the first line of its standard error that is neither empty nor a warning.
         errors: the beginning of its standard error.  It may quote a secret, so it is only searched, never shown.
     """
 
     status: int
     output: bytes
-    complaint: str
+    error_line: str
     errors: str = ""
 
 

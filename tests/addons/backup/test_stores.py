@@ -191,9 +191,9 @@ def test_a_shared_disk_that_knows_no_owners_and_no_links(tmp_path: Path, monkeyp
         disk.setattr(os, "link", lacking(errno.ENOTSUP))
         disk.setattr(os, "posix_fadvise", lacking(errno.EINVAL), raising=False)
         disk.setattr(exchange, "_rename", lambda *names: False)
-        write_backup(str(tmp_path / "file"), [KEY.public], lines, over=False)
+        write_backup(str(tmp_path / "file"), [KEY.public], lines, overwrite=False)
         with pytest.raises(ConflictError):
-            write_backup(str(tmp_path / "file"), [KEY.public], lines, over=False)
+            write_backup(str(tmp_path / "file"), [KEY.public], lines, overwrite=False)
     assert sorted(path.name for path in tmp_path.iterdir() if path.is_file()) == ["file"]
     new = Computer(tmp_path / "new")
     new.restore(tmp_path / "file")

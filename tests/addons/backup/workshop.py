@@ -51,7 +51,7 @@ class Computer:
             str(path),
             [KEY.public],
             encode_backup(BackupHeader("vault", datetime.now(UTC), "made up"), gathering.collect_items()),
-            over=True,
+            overwrite=True,
         )
         return gathering
 

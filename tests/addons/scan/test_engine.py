@@ -14,7 +14,7 @@ import pytest
 from factorywager.addons.scan import searcher
 from factorywager.addons.scan.searcher import Searcher
 from factorywager.addons.scan.stored_values import StoredValue
-from factorywager.matching.anchors import iter_anchors, iter_heads
+from factorywager.matching.anchors import iter_anchor_prefixes, iter_anchors
 from factorywager.matching.forms import iter_forms
 from factorywager.model import Ref, Secret
 
@@ -84,7 +84,7 @@ def test_each_piece_holds_a_head(seed: int) -> None:
         if len(value.strip()) < 6:
             continue
         for form in iter_forms(value):
-            found = list(iter_heads(form))
+            found = list(iter_anchor_prefixes(form))
             assert found
             for piece, _, _ in iter_anchors(form):
                 if piece.text:

@@ -21,7 +21,7 @@ from factorywager.cli.command_session import CommandSession
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import Output
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
-from factorywager.detection.common_words import is_ordinary
+from factorywager.detection.common_words import is_common_word
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow, blocking
 from factorywager.model import Ref, Secret
@@ -110,12 +110,12 @@ def test_a_value_that_occurs_everywhere_is_listed_and_not_searched_for(
     ],
 )
 def test_what_may_be_a_secret_is_searched_for(name: str, value: str) -> None:
-    assert not is_ordinary(value, [name])
+    assert not is_common_word(value, [name])
 
 
 def test_one_secret_name_is_enough() -> None:
-    assert is_ordinary("maintenance", ["mode", "state"])
-    assert not is_ordinary("maintenance", ["mode", "admin-password"])
+    assert is_common_word("maintenance", ["mode", "state"])
+    assert not is_common_word("maintenance", ["mode", "admin-password"])
 
 
 def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) -> None:

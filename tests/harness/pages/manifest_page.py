@@ -35,7 +35,7 @@ def generated(page: str) -> str:
 
 def _table(name: str) -> str:
     key = ROOT[name]
-    head = f"[{name}.NAME]" if key.each else f"[{name}]"
+    head = f"[{name}.NAME]" if key.has_named_tables else f"[{name}]"
     table = key.table or {}
     same = [] if name == "secrets" else [each for each, inner in table.items() if inner is SECRET.get(each)]
     rows = [
@@ -54,8 +54,8 @@ def _table(name: str) -> str:
 
 def _keys(table: Mapping[str, ManifestKey], before: str = "") -> Iterator[tuple[str, ManifestKey]]:
     for name, key in table.items():
-        yield before + name + (".PROFILE" if key.each else ""), key
-        if key.table is not None and not key.each:
+        yield before + name + (".PROFILE" if key.has_named_tables else ""), key
+        if key.table is not None and not key.has_named_tables:
             yield from _keys(key.table, f"{before}{name}.")
 
 

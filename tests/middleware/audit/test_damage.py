@@ -176,7 +176,7 @@ def test_a_log_whose_end_is_cut_off(kept: int) -> None:
     assert verdict().faults == []
     put(directory, lines(directory)[:kept])
     found = verdict()
-    assert found.complete is None
+    assert found.confirmed_by is None
     assert found.faults[0][3:] == (kept, total - kept)
 
 
@@ -275,7 +275,7 @@ def test_a_copy_that_has_grown_past_what_the_store_remembers(monkeypatch: pytest
     before = {path: path.read_bytes() for path in directory.iterdir()}
     write(30)
     store()  # which remembers the log then
-    remembered = verdict().complete
+    remembered = verdict().confirmed_by
     assert remembered is not None
     for path, content in before.items():
         path.write_bytes(content)

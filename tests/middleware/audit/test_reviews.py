@@ -14,7 +14,7 @@ from factorywager.middleware.audit import switching, writing
 from factorywager.middleware.audit.format.event import AuditEvent
 from factorywager.middleware.audit.format.record import LogRecord
 from factorywager.middleware.audit.log import AuditLog
-from factorywager.middleware.audit.reviewing import Novelty, find_unusual_events
+from factorywager.middleware.audit.reviewing import UnusualReason, find_unusual_events
 from middleware.audit.workshop import SERVICE, turned_on, write
 
 HOUR = 3600
@@ -39,16 +39,16 @@ def test_what_is_new_is_remarkable_once() -> None:
         event(NOON + 15 * HOUR),
     ]
     found = find_unusual_events(((each, True) for each in [*usual, *later]), NOON)
-    assert [(each.why, each.event) for each in found] == [
-        (Novelty.PROGRAM, later[1]),
-        (Novelty.ENTRY, later[3]),
-        (Novelty.FAILED, later[4]),
-        (Novelty.HOUR, later[5]),
+    assert [(each.reason, each.event) for each in found] == [
+        (UnusualReason.PROGRAM, later[1]),
+        (UnusualReason.ENTRY, later[3]),
+        (UnusualReason.FAILED, later[4]),
+        (UnusualReason.HOUR, later[5]),
     ]
 
 
 def test_a_changed_record_is_remarkable() -> None:
-    assert [each.why for each in find_unusual_events([(event(NOON), False)], 0)] == [Novelty.DAMAGED]
+    assert [each.reason for each in find_unusual_events([(event(NOON), False)], 0)] == [UnusualReason.DAMAGED]
 
 
 def test_a_record_counts_for_every_clause_that_wants_it() -> None:

@@ -79,7 +79,7 @@ class History:
 
     def summarize(self, now: datetime, since: datetime) -> Answer:
         activity = summaries.summarize_log(str(self.directory), self.seed, since.timestamp())
-        return count_usage(activity, now), activity.reaches
+        return count_usage(activity, now), activity.has_older_records
 
     def read_all(self, now: datetime, since: datetime) -> Answer:
         """The same answer, record by record."""

@@ -217,9 +217,9 @@ def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_pa
     ],
 )
 def test_a_wrong_type_is_an_error_that_says_where(
-    specification: object, message: str, path: tuple[str, ...], near: str | None
+    specification: object, message: str, path: tuple[str, ...], suggestion: str | None
 ) -> None:
     with pytest.raises(TypeSpecificationError, match=message) as caught:
         parse_type(specification)
     assert caught.value.path == path
-    assert caught.value.near == near
+    assert caught.value.suggestion == suggestion

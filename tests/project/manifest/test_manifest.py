@@ -14,7 +14,7 @@ from factorywager.project.manifest.effective import compile_files
 from factorywager.project.manifest.merging import LayerRole, ManifestLayer
 from factorywager.project.manifest.problem import ManifestProblem
 from factorywager.project.manifest.schema import build_manifest_schema
-from factorywager.project.manifest.tree import ValueTree, parse_manifest
+from factorywager.project.manifest.tree import ManifestTree, parse_manifest
 from harness.pages.manifest_page import EXAMPLE
 from harness.plugin.repeats import often
 
@@ -300,7 +300,7 @@ def _survives(count: int) -> None:
         tree = parse_manifest(_mutated(EXAMPLE, chance), "f.toml")
         problems = [tree] if isinstance(tree, ManifestProblem) else []
         manifest = None
-        if isinstance(tree, ValueTree):
+        if isinstance(tree, ManifestTree):
             manifest, problems = compile_files([ManifestLayer(tree)], (), _VERSION)
         if manifest is None:
             assert problems

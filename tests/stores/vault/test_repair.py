@@ -97,8 +97,8 @@ def test_a_file_that_is_cut_short(home: Path, mode: Mode) -> None:
     saved = check(broken)
     assert saved.entries > 60
     assert saved.lost
-    assert saved.aside is not None
-    assert any(path.read_bytes() == broken.whole[: -PAGE_SIZE - 100] for path in Path(saved.aside).iterdir())
+    assert saved.damaged_folder is not None
+    assert any(path.read_bytes() == broken.whole[: -PAGE_SIZE - 100] for path in Path(saved.damaged_folder).iterdir())
 
 
 @pytest.mark.parametrize("size", [0, 100, PAGE_SIZE, PAGE_SIZE + 1454, 2 * PAGE_SIZE, 3 * PAGE_SIZE + 7, 5 * PAGE_SIZE])

@@ -63,13 +63,13 @@ def test_a_number_has_one_meaning(number: int, meaning: type[StoreError]) -> Non
 
 
 def test_a_room_adds_its_store_and_its_hint() -> None:
-    error = KIND.failures.translate(FileNotFoundError(errno.ENOENT, ""), "f", "read")
+    error = KIND.errors.translate(FileNotFoundError(errno.ENOENT, ""), "f", "read")
     assert (error.store, error.hint, type(error)) == ("vault", "a hint", NotFoundError)
 
 
 def test_a_link_or_a_loop_of_links_is_refused() -> None:
     loop = OSError(errno.ELOOP, "x")
-    assert type(PLAIN.translate(loop, "f", "use", follows=False)) is AccessDeniedError
+    assert type(PLAIN.translate(loop, "f", "use", follows_links=False)) is AccessDeniedError
     assert "too many levels of symbolic links" in PLAIN.translate(loop, "f", "read").message
 
 

@@ -60,7 +60,7 @@ def test_an_exchange(tmp_path: Path, there: bool) -> None:
         found = path.read_bytes() if path.exists() else None
         assert found in ((b"old", b"new") if there else (None, b"new"))
         seen.add(found)
-        if there or found is not None or not Path(draft.at).exists():
+        if there or found is not None or not Path(draft.draft_path).exists():
             # a draft that was killed while it was written is neither version: the file under its name decides
             draft.recover(b"old".__eq__, b"new".__eq__)
         draft.remove()
@@ -103,7 +103,7 @@ def test_a_file_that_others_look_for_appears_whole(tmp_path: Path) -> None:
 def test_what_another_program_wrote_during_the_exchange_comes_back(tmp_path: Path) -> None:
     path, draft = tmp_path / "file", FileDraft(str(tmp_path / "file"), str(tmp_path / "draft"), KIND)
     path.write_bytes(b"new")  # as the exchange left it when its process was killed
-    Path(draft.at).write_bytes(b"theirs")
+    Path(draft.draft_path).write_bytes(b"theirs")
     draft.recover(b"old".__eq__, b"new".__eq__)
     assert path.read_bytes() == b"theirs"
     assert os.listdir(tmp_path) == ["file"]

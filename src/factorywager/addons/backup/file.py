@@ -42,20 +42,20 @@ _CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once
 _OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
 
 
-def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, over: bool) -> int:
+def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, overwrite: bool) -> int:
     """Write a backup, verify it by reading it back from disk, and then give it its final name.
 
     Returns:
         The bytes of the file.
 
     Raises:
-        ConflictError: there is such a file, and it may not be replaced (``over``).
+        ConflictError: there is such a file, and it may not be replaced (``overwrite``).
         NotFoundError: there is no such folder.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
     """
     written, encryptor = blake2b(), AgeEncryptor(recipients)
     try:
-        with open_atomic(path, 0o600, _FAILURES, over=over, is_encrypted=True) as descriptor:
+        with open_atomic(path, 0o600, _FAILURES, overwrite=overwrite, is_encrypted=True) as descriptor:
             write_all(descriptor, encryptor.header)
             for line in lines:
                 written.update(line)
@@ -69,12 +69,12 @@ def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[byt
         raise _exists_error(path) from None
 
 
-def check_backup_path(path: str, *, over: bool) -> None:
+def check_backup_path(path: str, *, overwrite: bool) -> None:
     """Raise the errors that `write_backup` would raise for this path, before the user is prompted."""
     folder = os.path.dirname(path) or os.curdir
     if not os.path.isdir(folder):
         raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")
-    if os.path.lexists(path) and not over:
+    if os.path.lexists(path) and not overwrite:
         raise _exists_error(path)
     check_can_write(path, _FAILURES)
 

@@ -13,7 +13,7 @@ from ...middleware.protection.envelope import Envelope, encrypt_value
 from ...model import Ref
 from ...model.secret import is_protected
 from ...records import journal as journal_format
-from ...records.exposure import ValueSearch, has_moved_login
+from ...records.exposure import ValueSearch, may_have_stored_entry
 from ...stores.abilities import Former
 from .lines import BackupEntry
 
@@ -74,7 +74,9 @@ def find_exposing_runs(items: Iterable[BackupItem], protected: Collection[Ref]) 
         if record_kind != "integrations":
             is_named = any(_is_in_journal(ref, journal) for ref in protected)
         else:
-            is_named = any(has_moved_login(json.loads(journal).get("items", ()), records, ref) for ref in protected)
+            is_named = any(
+                may_have_stored_entry(json.loads(journal).get("items", ()), records, ref) for ref in protected
+            )
         return journal_format.PROTECTED_NAME not in records and (is_named or search.occurs_in(records.values()))
 
     return {identity for (record_kind, identity), records in runs.items() if is_exposing(record_kind, records)}

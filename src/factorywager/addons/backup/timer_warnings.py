@@ -36,7 +36,7 @@ def find_timer_warnings(now: datetime) -> Flow[list[str]]:
     for timer in (yield from find_backup_timers()):
         if isinstance(timer, Path):
             warnings.append(f"cannot read the backup timer {timer}; install it again, or delete the file")
-        elif timer.skips_sleep:
+        elif timer.skips_runs_during_sleep:
             warnings.append(
                 f"the daily backup to {timer.directory} is skipped while this Mac sleeps; to update its timer, run "
                 f"`{_format_reinstall(timer)}`"
@@ -58,7 +58,7 @@ def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
     if last is not None and now - last < _OVERDUE:
         return []
     since = "" if last is None else f" since {last.astimezone():%Y-%m-%d}"
-    advice = timer.diagnosis if os.path.isdir(timer.directory) else "that folder is missing, so connect or create it"
+    advice = timer.log_hint if os.path.isdir(timer.directory) else "that folder is missing, so connect or create it"
     removal = "" if timer.path is None else f"; if you have stopped the timer, delete {_name_definition(timer.path)}"
     return [f"the daily timer has saved no backup to {timer.directory}{since}: {advice}{removal}"]
 

@@ -173,8 +173,8 @@ class BrokeredRun:
             near = suggest_name(unknown[0], declarations)
             hint = f"did you mean {near}?" if near else "run `fw check` to see the project's variables"
             raise ArgumentValueError(f"unknown variable in --give: {unknown[0]}", hint=hint)
-        left = [*map(encode_name, self._without_rule), *prepared.left]
-        for name, value in prepared.written.items():
+        left = [*map(encode_name, self._without_rule), *prepared.unresolved]
+        for name, value in prepared.file_literals.items():
             if name not in revealed and looks_secret(name, value):
                 left.append(name)
                 environment.pop(name, None)

@@ -26,8 +26,8 @@ class PlainHttpForwarder(Forwarder):
         proxy = self._routes.find_proxy(request.host, request.port, plain=True)
         if proxy is None:
             return AdmittedRequest(request.target, headers, (), {})
-        if proxy.login is not None:
-            headers.append((b"Proxy-Authorization", proxy.login.encode()))
+        if proxy.authorization is not None:
+            headers.append((b"Proxy-Authorization", proxy.authorization.encode()))
         return AdmittedRequest(f"http://{server}{request.target}", headers, (), {})
 
     async def _connect(self, host: str, port: int) -> HttpPeer:

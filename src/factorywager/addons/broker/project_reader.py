@@ -46,7 +46,7 @@ class ProjectReader:
         self.operations = Operations(
             PROVIDERS.choice(self._settings),
             timeout=handover["timeout"],
-            offline=None if seconds is None else make_offline_middleware(seconds, serves=True),
+            offline=None if seconds is None else make_offline_middleware(seconds, is_enabled=True),
             caller=Caller("factorywager", "run", self._settings.reason, handover["purpose"]),
         )
         self._uses = RuleUsageLog(self._project.root)

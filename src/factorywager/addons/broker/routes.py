@@ -168,8 +168,8 @@ async def _open_tunnel(proxy: Proxy, stream: Stream, host: str, port: int) -> No
     """Ask the proxy for a tunnel to a server."""
     server = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
     headers = [("Host", server)]
-    if proxy.login is not None:
-        headers.append(("Proxy-Authorization", proxy.login))
+    if proxy.authorization is not None:
+        headers.append(("Proxy-Authorization", proxy.authorization))
     http = h11.Connection(h11.CLIENT)
     request = http.send(h11.Request(method="CONNECT", target=server, headers=headers))
     await stream.write(request + http.send(h11.EndOfMessage()))

@@ -13,7 +13,7 @@ from ...model import __version__
 from ...model.named_tuple import NamedTuple
 from ...project.location import resolve_start_directory
 from ...project.manifest import profiles
-from ...project.manifest.tree import ValueTree, parse_manifest
+from ...project.manifest.tree import ManifestTree, parse_manifest
 from ...project.manifest.writing import UneditableManifestError, append_to_list, set_keys
 from ...project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
 from ...project.manifest_search import ManifestSearch
@@ -47,7 +47,7 @@ class RuleChange(NamedTuple):
 
         before, after = self.file.text.splitlines(), self.change.after.decode("utf-8-sig").splitlines()
         changed = [line for line in ndiff(before, after) if line[0] in "+-" and line[1:].strip()]
-        table = f"[{'.'.join((*self.file.below, *self._place[:-1]))}]"
+        table = f"[{'.'.join((*self.file.parent_tables, *self._place[:-1]))}]"
         return [f"{self.file.display_path}:", *([] if f"+ {table}" in changed else [f"  {table}"]), *changed]
 
     def write(self, selected: Sequence[str]) -> bool:
@@ -97,7 +97,7 @@ def plan_host(project: Project, host: str) -> RuleChange:
     """
     places = _find_host_lists(project)
     file = _read_file_at(places[-1]) if places else find_nearest_manifest(resolve_start_directory(None), project.root)
-    table = (*file.below, "agents")
+    table = (*file.parent_tables, "agents")
     try:
         text = (
             append_to_list(file.text, (*table, "hosts"), host)
@@ -159,7 +159,7 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
     """Remove items from the list at a place. An empty list stays, or the list of an earlier file would count again."""
     file = _read_file_at(place)
     tree = parse_manifest(file.raw, file.path)
-    assert isinstance(tree, ValueTree)  # it is part of a project that was compiled
+    assert isinstance(tree, ManifestTree)  # it is part of a project that was compiled
     path = next(key for key, at in tree.places.items() if place.endswith(f":{at.line}:{at.column}"))
     try:
         text = remove_from_list(file.text, cast("tuple[str, ...]", path), spellings)

@@ -19,7 +19,7 @@ from ...project.manifest.conversion import is_delivered_as_stored
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from ...project.resolver import Resolver
 from ...running.declared import select_declared
-from ...stores.forwarded.protocol import name_variables_service
+from ...stores.forwarded.protocol import format_variables_service
 from .snapshot import ForwardedSecrets
 
 
@@ -80,7 +80,7 @@ def add_variables(
         for service in manifest.services:
             yield from list_stored(snapshot, operations, service)
         for name, outcome in outcomes.items():
-            variable = Ref(name_variables_service(manifest.services), name)
+            variable = Ref(format_variables_service(manifest.services), name)
             entry = _find_entry(snapshot, resolver, outcome)
             snapshot.origins[variable] = entry or Ref(manifest.find_home_service(name), outcome.declaration.entry)
             if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
@@ -112,7 +112,7 @@ def hold_back(
     """Note the variables of the other mode files, and return a label for each value that stays on this machine."""
     for resolver in inventory.resolvers:
         if resolver not in selected and resolver.manifest.dotenvs:
-            service = name_variables_service(resolver.manifest.services)
+            service = format_variables_service(resolver.manifest.services)
             snapshot.held_back.update(Ref(service, name) for name in resolver.manifest.declarations)
     labels = []
     for place in inventory.places:

@@ -10,7 +10,7 @@ class ForwardedSecrets:
     """The forwarded values.
 
     Attributes:
-        values: the entries, and a project's variables in the service from `name_variables_service`.
+        values: the entries, and a project's variables in the service from `format_variables_service`.
         origins: for each variable that was resolved, with or without a value, its entry in the audit log.
         held_back: the variables of the mode files that were not selected. `run` reads those files in case the command
             needs them, so version 1.4 must take these variables for missing: it fails if one is refused.

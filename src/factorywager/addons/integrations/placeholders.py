@@ -31,7 +31,7 @@ def should_answer(question: CredentialRequest, program: str) -> bool:
     Raises:
         AccessDeniedError: the tool cannot use a placeholder, or wants to change a login.
     """
-    if question.act in ("store", "erase"):
+    if question.action in ("store", "erase"):
         if question.tool != "git":
             reject_changes()
         return False
@@ -40,7 +40,7 @@ def should_answer(question: CredentialRequest, program: str) -> bool:
             f"{question.tool} needs the real credentials, which are not available under the broker",
             hint=OUTSIDE_BROKER_HINT,
         )
-    if question.act == "get" and program.startswith("docker"):
+    if question.action == "get" and program.startswith("docker"):
         raise AccessDeniedError(
             "docker cannot use a placeholder, because the Docker daemon sends credentials without going through the "
             "broker",

@@ -198,7 +198,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
     def _send(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
         repeats = "TokenCode" not in request  # AWS accepts a code once
         try:
-            return (yield from self._forms.ask(access, request, terms.deadline, repeats=repeats))
+            return (yield from self._forms.request(access, request, terms.deadline, repeats=repeats))
         except (DeadlineError, UnavailableError) as error:
             error.message = f"cannot create a {self._description}: {error.message}"
             raise

@@ -71,7 +71,7 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
         path = f"/v1/projects/-/serviceAccounts/{quote(self._account, safe='@')}:generateAccessToken"
         request = {"scope": self._scopes, "lifetime": f"{self._lifetime}s"}
-        answer = yield from self._api.ask("POST", path, terms, request)
+        answer = yield from self._api.request("POST", path, terms, request)
         if answer.kind == "INVALID_ARGUMENT":
             raise self._invalid_request_error()
         if not answer.ok:
@@ -123,7 +123,7 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
                     "run `gcloud auth application-default login`",
                 ),
             },
-            refused="look for the reason in the project's audit logs",
+            rejected_hint="look for the reason in the project's audit logs",
         )
         return translate(answer)
 

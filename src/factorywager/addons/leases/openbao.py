@@ -49,7 +49,7 @@ class OpenBaoLeaseIssuer:
 
     def begin(self, terms: Terms) -> Flow[Secret]:
         body = {"ttl": f"{TOKEN_TTL}s", "renewable": True, "display_name": "factorywager-lease"}
-        answer = yield from self._session.ask("POST", CREATE_TOKEN_PATH, terms, dumps(body).encode())
+        answer = yield from self._session.request("POST", CREATE_TOKEN_PATH, terms, dumps(body).encode())
         if answer.has_error("batch tokens cannot"):
             raise AccessDeniedError(
                 "your token is a batch token, which cannot create the child token that a lease needs",
@@ -68,7 +68,7 @@ class OpenBaoLeaseIssuer:
         token, path = key.reveal(), self._session.access.place.mount
         body = None if self._request is None else dumps(self._request).encode()
         try:
-            answer = yield from self._session.ask("GET" if body is None else "POST", path, terms, body, token=token)
+            answer = yield from self._session.request("GET" if body is None else "POST", path, terms, body, token=token)
         except DeadlineError as error:  # the database behind the server may be unreachable
             error.message = f"cannot get credentials from {path}: {error.message}"
             error.hint = self._format_debug_hint(path)
@@ -101,19 +101,21 @@ class OpenBaoLeaseIssuer:
 
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         with suppress(StoreError):  # the user's own token: everything that it has created ends with it
-            yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}")
+            yield from self._session.request("POST", _RENEW_SELF_PATH, terms, b"{}")
         durations = [
             _get_lease_duration(
-                (yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, _RENEW_BODY, token=key.reveal()))
+                (yield from self._session.request("POST", _RENEW_SELF_PATH, terms, _RENEW_BODY, token=key.reveal()))
             )
         ]
         for token in self._tokens:
             durations.append(
-                _get_lease_duration((yield from self._session.ask("POST", _RENEW_SELF_PATH, terms, b"{}", token=token)))
+                _get_lease_duration(
+                    (yield from self._session.request("POST", _RENEW_SELF_PATH, terms, b"{}", token=token))
+                )
             )
         for lease_id in self._leases:
             body = dumps({"lease_id": lease_id}).encode()
-            answer = yield from self._session.ask("POST", "sys/leases/renew", terms, body, token=key.reveal())
+            answer = yield from self._session.request("POST", "sys/leases/renew", terms, body, token=key.reveal())
             durations.append(_get_lease_duration(answer))
         return min(durations)
 
@@ -121,9 +123,9 @@ class OpenBaoLeaseIssuer:
         yield from self._revoke_token(key.reveal(), terms)
 
     def _revoke_token(self, token: str, terms: Terms) -> Flow[None]:
-        answer = yield from self._session.ask("POST", "auth/token/revoke-self", terms, b"{}", token=token)
+        answer = yield from self._session.request("POST", "auth/token/revoke-self", terms, b"{}", token=token)
         if answer.status == 403:  # one text for a token that has ended, and for one that may not do this
-            answer = yield from self._session.ask("GET", "auth/token/lookup-self", terms, token=token)
+            answer = yield from self._session.request("GET", "auth/token/lookup-self", terms, token=token)
             if answer.status == 403:
                 return
             raise AccessDeniedError("the lease's token is not allowed to revoke itself", hint=_POLICY_HINT, store=STORE)

@@ -47,7 +47,7 @@ def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> 
     while part := next(
         (each for each in find_secret_parts(text, public=is_public) if each.name in names and each.text != new), None
     ):
-        text = part.put(new)
+        text = part.replace(new)
     return Secret(text)
 
 

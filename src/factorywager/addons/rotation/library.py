@@ -18,7 +18,7 @@ from .record import RotationRecord, describe_state
 from .rotations import Rotations, RotationTask
 
 if TYPE_CHECKING:
-    from ...api.body import SecretsBody
+    from ...api.body import SecretsBase
 
 T = TypeVar("T")
 
@@ -26,7 +26,7 @@ T = TypeVar("T")
 class ServiceRotations:
     """The rotations of one service's secrets."""
 
-    def __init__(self, secrets: SecretsBody, service: str) -> None:
+    def __init__(self, secrets: SecretsBase, service: str) -> None:
         self._secrets = secrets
         self._service = service
 

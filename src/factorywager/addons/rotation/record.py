@@ -98,8 +98,8 @@ JOURNAL_KIND: Final = JournalKind(
     "rotations",
     "rotation",
     Codec(FORMAT, RotationRecord._asdict, _decode),
-    moved=lambda each, way: each._replace(directory=way(each.directory)),
-    states=_list_states,
+    relocate=lambda each, way: each._replace(directory=way(each.directory)),
+    list_states=_list_states,
 )
 
 

@@ -24,7 +24,7 @@ from urllib.parse import quote
 
 from ...detection.heuristics import Appearance, classify_value
 from ...detection.login import Login
-from ...detection.tokens import find_all
+from ...detection.tokens import find_tokens
 from ...errors import CorruptError, PlatformError
 from ...flow import Deadline, Flow, Pause
 from ...matching.logins import contains_secret
@@ -191,7 +191,7 @@ def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
     with suppress(CorruptError):  # it is no text
         text = "" if value is None else value.reveal()
     within = find_secret_parts(text)
-    tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_all(each)}
+    tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_tokens(each)}
     # a URL with a login is a kind of token too, and its secret is the token within it
     tokens = {
         found: token for found, token in tokens.items() if not any(each in found for each in tokens.keys() - {found})

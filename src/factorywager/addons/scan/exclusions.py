@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...flow.time_slices import Steps
-from ...project.exclusions import FWIGNORE, MAX_IGNORE_FILE_SIZE, TOO_LONG, ScanRules
+from ...project.exclusions import FWIGNORE, MAX_IGNORE_FILE_SIZE, TOO_LONG, ExclusionRules
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,7 +45,7 @@ class CommittedRules:
         self._output = output
         self._findings = findings
         self._fwignore = fwignore
-        self._rules = {commit: ScanRules(exclude, (), findings) for commit in dict.fromkeys(commits)}
+        self._rules = {commit: ExclusionRules(exclude, (), findings) for commit in dict.fromkeys(commits)}
         self._known: set[str] = set()  # directories whose rules were read, each with a slash behind it
         for rules in self._rules.values():
             rules.set_root(".")

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from ...flow import Deadline
 from ...flow.time_slices import Steps
-from ...project.exclusions import ScanRules
+from ...project.exclusions import ExclusionRules
 from ...system.files.descriptor import (
     IN_CLOUD,
     describe_skip_reason,
@@ -81,7 +81,7 @@ class FileSearch:
         scanner: Scanner,
         findings: Findings,
         limits: FileLimits,
-        rules: ScanRules,
+        rules: ExclusionRules,
         archives: ArchiveSearch | None = None,
     ) -> None:
         self.repositories: list[str] = []

@@ -13,7 +13,7 @@ from ...model import Ref, Secret, __version__
 from ...model.reference import SCHEME
 from ...model.settings import FORWARDED, Settings, is_behind_broker
 from ...operations import Operations
-from ...project.exclusions import ScanRules
+from ...project.exclusions import ExclusionRules
 from ...project.inventory import Inventory, ValueLocation, take_inventory
 from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
 from ...project.needs.usage import has_manifest
@@ -35,7 +35,7 @@ _SKIP_REASONS: Final = {"command": FROM_COMMAND, "prompt": "is typed at each run
 
 def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequence[str]) -> Iterator[str]:
     """Yield the directories that may have a project: the nearest above each path, and all below it, unless excluded."""
-    rules, virtual = ScanRules(exclude, rule_files, Findings()), list_virtual_devices()
+    rules, virtual = ExclusionRules(exclude, rule_files, Findings()), list_virtual_devices()
     for path in filter(os.path.exists, paths):
         if (nearest := _find_above(os.path.realpath(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again

@@ -15,7 +15,7 @@ from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...flow.time_slices import Steps, run_in_slices
 from ...model import Ref
 from ...model.home import user_home
-from ...project.exclusions import FWIGNORE, GITIGNORE, ScanRules
+from ...project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from ...records import keys
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...system.files.reading import STDIN
@@ -296,7 +296,7 @@ def _detector() -> SecretDetector:
 def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[None]:
     rule_files = [name for name, followed in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore)) if followed]
     archives = ArchiveSearch(scanner, findings, scope.bounds) if "archive" in scope.places else None
-    files = FileSearch(scanner, findings, scope.limits, ScanRules(scope.exclude, rule_files, findings), archives)
+    files = FileSearch(scanner, findings, scope.limits, ExclusionRules(scope.exclude, rule_files, findings), archives)
     if scope.limits.since is not None:
         findings.limit(scope.limits.option)
     findings.searching = "files"

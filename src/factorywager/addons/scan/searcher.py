@@ -15,7 +15,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...matching.anchors import HEADS, SearchPattern, escape_literal, iter_anchors, iter_heads, survives_line_breaks
+from ...matching.anchors import (
+    HEADS,
+    SearchPattern,
+    escape_literal,
+    iter_anchor_prefixes,
+    iter_anchors,
+    survives_line_breaks,
+)
 from ...matching.comparison import CONTEXT, MAX_EXPANSION, match_form
 from ...matching.copies import Hit, IdenticalCopies
 from ...matching.forms import EncodedForm, MatchMode, iter_forms
@@ -42,7 +49,7 @@ class CandidateFilter:
     which the data holds a head are searched for.  The findings are the same.
 
     Args:
-        heads: for each value, the heads of its forms (`iter_anchors.iter_heads`).
+        heads: for each value, the heads of its forms (`iter_anchor_prefixes`).
     """
 
     def __init__(self, heads: Iterable[Iterable[bytes]]) -> None:
@@ -104,16 +111,16 @@ class _Form(NamedTuple):
 
     kind: str
     span: slice
-    manner: MatchMode
+    mode: MatchMode
 
 
 class _Anchor(NamedTuple):
-    """A piece of a form: ``until`` bytes of the form end where the piece does, and ``behind`` bytes before it ends."""
+    """A search pattern of a form. Its offsets are as in `matching.anchors.Anchor`."""
 
     stored: int  # the index of the form's value
-    behind: int
+    overhang: int
     form: _Form
-    until: int
+    end_offset: int
 
 
 class Searcher:
@@ -185,7 +192,7 @@ class Searcher:
     ) -> list[Hit]:
         if self._candidates is None:
             self._candidates = CandidateFilter(
-                (head for form in _forms(stored) for head in iter_heads(form)) for stored in self._values
+                (head for form in _forms(stored) for head in iter_anchor_prefixes(form)) for stored in self._values
             )
         self.packed = [found.end() for found in EMBEDDED_START.finditer(data)]
         chosen = self._candidates.within(data)
@@ -229,16 +236,16 @@ class _CompiledValues:
                     span = spans[each.text] = slice(at, at + len(each.text))
                     at = span.stop
                     self._memory.view[span] = each.text
-                form = _Form(each.kind, span, each.manner)
-                for piece, until, behind in iter_anchors(each):
-                    by_piece.setdefault(piece, []).append(_Anchor(number, behind, form, until))
+                form = _Form(each.kind, span, each.mode)
+                for piece, end_offset, overhang in iter_anchors(each):
+                    by_piece.setdefault(piece, []).append(_Anchor(number, overhang, form, end_offset))
         self._first_packed = len(by_piece)
         self._anchors = [*by_piece.values(), *([] for _ in EMBEDDED_MARKERS)]
         self.packed: list[int] = []
         self._database: Any = None
         self._breaks: Any = None
         expressions = [*(piece.expression for piece in by_piece), *map(escape_literal, EMBEDDED_MARKERS)]
-        in_either_case = [*(piece.either_case for piece in by_piece), *(False for _ in EMBEDDED_MARKERS)]
+        in_either_case = [*(piece.ignores_case for piece in by_piece), *(False for _ in EMBEDDED_MARKERS)]
         if not all(survives_line_breaks(form) for known in found for form in known):
             if len(expressions) < _MANY_PIECES:
                 self._breaks = compile_patterns([_BREAK])
@@ -292,21 +299,21 @@ class _CompiledValues:
                 breaks.append(end)
                 continue
             for anchor in anchors[number]:
-                stored, behind, _, _ = anchor
-                at = end - behind
+                stored, overhang, _, _ = anchor
+                at = end - overhang
                 if stored in ends and at <= ends[stored]:
                     continue  # another piece of it
                 variants = by_anchor[id(anchor)]
                 for copies in variants:
-                    if copies.has(view, at):
+                    if copies.record_copy(view, at):
                         break
                 else:
                     form = anchor.form
                     with self._memory.view[form.span] as text:
-                        place = match_form(view, text, form.manner, anchor.until, at)
+                        place = match_form(view, text, form.mode, anchor.end_offset, at)
                     if place is None:
                         continue
-                    escaped = place.notation != PLAIN and form.manner in (MatchMode.TEXT, MatchMode.WIDE)
+                    escaped = place.notation != PLAIN and form.mode in (MatchMode.TEXT, MatchMode.WIDE)
                     copies = IdenticalCopies(
                         view, stored, at, place.begin, place.end, place.notation if escaped else form.kind
                     )

@@ -8,9 +8,9 @@ from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...detection.common_words import MAX_ORDINARY_LENGTH, is_ordinary
+from ...detection.common_words import MAX_ORDINARY_LENGTH, is_common_word
 from ...detection.names import classify_name
-from ...detection.tokens import find_all
+from ...detection.tokens import find_tokens
 from ...errors import BestPracticeWarning, CanceledError, FactoryWagerError, NotFoundError, StoreError, warn
 from ...flow import Flow
 from ...matching.parts import find_secret_parts
@@ -208,11 +208,11 @@ class _ValueGatherer:
         known = yield from leaks.read_leak_records(operations)
         refs = {ref for ref in (*infos, *(leak.ref for leak in known.leaks)) if self._explain_exclusion(ref) is None}
         kept = yield from previous_versions.find_previous_versions(
-            operations, refs, known, asks=earlier, revoked=earlier
+            operations, refs, known, fetch_all=earlier, revoked=earlier
         )
         limit, is_over = (None, None) if earlier else (_MAX_PREVIOUS_VERSIONS, known.is_revoked)
         readable = yield from _unlock_previous(operations, kept.values, known, self._left_out, revoked=earlier)
-        unasked = kept.unasked | _add_previous(readable, store.name, self.values, self._left_out, limit, is_over)
+        unasked = kept.skipped | _add_previous(readable, store.name, self.values, self._left_out, limit, is_over)
         return unasked - {ref for ref, info in infos.items() if info.created and info.created == info.modified}
 
     def _select_entry(self, ref: Ref) -> bool:
@@ -272,7 +272,7 @@ def _add(
     values.add(stored)
     inner = [(part.name, part.text) for part in within]
     if not within.is_certain:  # a list of tokens, with commas or spaces between them
-        tokens = dict.fromkeys(found for _, found in find_all(text))
+        tokens = dict.fromkeys(found for _, found in find_tokens(text))
         inner += [(f"token {number}", found) for number, found in enumerate(tokens, 1) if len(tokens) > 1]
     for name, part in inner:
         secret = Secret(part)
@@ -351,7 +351,7 @@ def _drop_unsearchable(
         why = None
         if _count_characters(stored.value) < MIN_VALUE_LENGTH:
             why = TOO_SHORT
-        elif text is not None and not is_required and is_ordinary(text, _names(stored)):
+        elif text is not None and not is_required and is_common_word(text, _names(stored)):
             why = ORDINARY
         if why is None:
             yield stored

@@ -15,7 +15,7 @@ from .spellings import ProjectNames
 from .syncer import Syncer
 
 if TYPE_CHECKING:
-    from ...api.body import SecretsBody
+    from ...api.body import SecretsBase
     from ...api.forms import Allowed
 
 T = TypeVar("T")
@@ -25,7 +25,7 @@ class ServiceSync:
     """The sync of one service with a service in another store."""
 
     def __init__(
-        self, secrets: SecretsBody, service: str, other: SecretsBody, remote_service: str, prefix: str, owner: str
+        self, secrets: SecretsBase, service: str, other: SecretsBase, remote_service: str, prefix: str, owner: str
     ) -> None:
         self._secrets = secrets
         self._service = service

@@ -20,16 +20,16 @@ if TYPE_CHECKING:
     from ..options import CommonOptions
 
 
-def run_after_wait(spent: float, argv: Sequence[str], output: Output, alone: bool) -> int:
+def run_after_wait(spent: float, argv: Sequence[str], output: Output, ends_process: bool) -> int:
     """Run a command whose time limit includes the ``spent`` seconds that the client has waited."""
-    return run_line(argv, output, alone, partial(_DelayedSession, spent))
+    return run_line(argv, output, ends_process, partial(_DelayedSession, spent))
 
 
-def report_write_error(number: int, argv: Sequence[str], output: Output, alone: bool) -> NoReturn:
+def report_write_error(number: int, argv: Sequence[str], output: Output, ends_process: bool) -> NoReturn:
     """Raise the error for the client's failed write (errno ``number``); running the command would repeat output."""
     line = split_command_line(argv)
     if line.command is not None:
-        set_color_mode(parse_options(load(line.command).Options, line.arguments, "fw", line.before).color)
+        set_color_mode(parse_options(load(line.command).Options, line.arguments, "fw", line.leading_count).color)
     raise make_write_error(OSError(number, os.strerror(number)))
 
 
@@ -58,8 +58,10 @@ class _ShortenDeadline:
 
 
 class _DelayedSession(CommandSession):
-    def __init__(self, spent: float, command: str, options: CommonOptions, output: Output, *, alone: bool) -> None:
-        super().__init__(command, options, output, alone=alone)
+    def __init__(
+        self, spent: float, command: str, options: CommonOptions, output: Output, *, ends_process: bool
+    ) -> None:
+        super().__init__(command, options, output, ends_process=ends_process)
         self._spent = spent
         self.middleware = (_ShortenDeadline(spent),)
 

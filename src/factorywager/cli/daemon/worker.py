@@ -157,9 +157,9 @@ class _ReadOnlySession(CommandSession):
     middleware = (_ReadOnlyMiddleware(),)
 
     def __init__(
-        self, parent: int, command: str, options: CommonOptions, output: _ClientOutput, *, alone: bool
+        self, parent: int, command: str, options: CommonOptions, output: _ClientOutput, *, ends_process: bool
     ) -> None:
-        super().__init__(command, options, output, alone=alone)
+        super().__init__(command, options, output, ends_process=ends_process)
         self._parent = parent
         self._answer = output
 

@@ -52,15 +52,17 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     project = current.project(session)
     project.require_checked_out()
     files = [read_manifest_file(path) for path in project.present if path.endswith(".toml")]
-    file = next((each for each in files if variable in _read_table(each.text, each.below).get("secrets", {})), None)
+    file = next(
+        (each for each in files if variable in _read_table(each.text, each.parent_tables).get("secrets", {})), None
+    )
     if file is None:
         raise ConflictError(f"cannot find the declaration of {variable}", hint=hint)
     try:
-        text = remove_declaration(file.text, variable, file.below)
+        text = remove_declaration(file.text, variable, file.parent_tables)
     except UneditableManifestError as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
     for each in files:  # a scope, a composed value or an override would be left without it
-        if re.search(rf"\b{variable}\b", repr(_read_table(text if each is file else each.text, each.below))):
+        if re.search(rf"\b{variable}\b", repr(_read_table(text if each is file else each.text, each.parent_tables))):
             raise ConflictError(f"{variable} is also used elsewhere in {each.display_path}", hint=hint)
     imported = (each for layout in current.resolver(session).dotenv.layouts for each in layout.imported)
     marked = [each.path for each in imported if (line := each.lines.get(variable)) and line.form != "value"]

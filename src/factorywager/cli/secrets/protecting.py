@@ -18,7 +18,7 @@ from ...model.reference import holds_reference
 from ...model.secret import is_protected
 from ...operations import Operations, leaks
 from ...operations.checked import overwrite
-from ...project.known_copies import redate_copy
+from ...project.known_copies import update_copy_date
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.store import Options, Store, Terms
@@ -166,7 +166,7 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
 
     yield from operations.administer(Verb.SET, drop, *ref)
     if written is not None and (info := (yield from _find_info(operations, ref))) and info.modified is not None:
-        redate_copy(operations.name, ref, written, info.modified)
+        update_copy_date(operations.name, ref, written, info.modified)
 
 
 def _read_previous(operations: Operations, ref: Ref) -> Flow[list[Former]]:

@@ -16,7 +16,7 @@ from ...model.secret import is_protected
 from ...operations import Operations, leaks, make_offline_middleware
 from ...project.migrated.notes import MIGRATIONS
 from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
-from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, has_moved_login, mentions_secret
+from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, may_have_stored_entry, mentions_secret
 from ...records.journal import Journal
 from ...records.reader import JournalKind, JournalReader
 from ...records.vaults import KeyStore, RecordVault
@@ -177,9 +177,9 @@ def _require_finished(operations: Operations, kind: JournalKind[Any], journal: J
     if journal.unfinished:
         raise operations.error(
             ConflictError,
-            f"an unfinished {kind.one} still holds a value of this secret",
+            f"an unfinished {kind.singular} still holds a value of this secret",
             ref,
-            hint=f"resume or undo the {kind.one} first",
+            hint=f"resume or undo the {kind.singular} first",
         )
 
 
@@ -224,7 +224,7 @@ def _find_journals(
         items = [matching.kind.codec.encode(item) for item in journal.items]
         if not mentions_secret(matching.kind.name, items, ref):
             contents = yield from matching.reader.read_all_saved(journal)
-            has_moved = matching.kind.name == "integrations" and has_moved_login(items, contents, ref)
+            has_moved = matching.kind.name == "integrations" and may_have_stored_entry(items, contents, ref)
             if not has_moved and not search.occurs_in(contents.values()):
                 continue
         _require_finished(operations, matching.kind, journal, ref)
@@ -250,7 +250,7 @@ def renew_history(operations: Operations) -> Flow[None]:
 
 def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
     """Remove it from the offline copy of a server, whether or not that is in use now."""
-    offline, terms = make_offline_middleware(0, serves=False), operations.terms()
+    offline, terms = make_offline_middleware(0, is_enabled=False), operations.terms()
     try:
         cache = offline.copy((yield from operations.serving(terms)), terms)
         if cache is not None:

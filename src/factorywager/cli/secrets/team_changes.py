@@ -235,4 +235,4 @@ def choose_session(session: Session, name: str) -> Session:
 def _open_team_session(session: Session) -> Session:
     options = copy.copy(session.options)
     options.store = STORE
-    return type(session)(session.command, options, session.output, alone=session.ends_process)
+    return type(session)(session.command, options, session.output, ends_process=session.ends_process)

@@ -80,7 +80,7 @@ def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:
             if line and buffer.view[size - 1] == _NEWLINE:
                 break
             if size == len(buffer.view):
-                buffer = buffer.doubled()
+                buffer = buffer.grow()
         begin, end = find_value_span(buffer.view, size)
         size = end - begin
         if begin:

@@ -103,9 +103,9 @@ class ProjectMove:
                 full_entries, lambda old, new: new if old is None else None, self._terms()
             )
         else:  # a keyring dates each write itself, so its history has to keep the real dates
-            with closing(HistoryStore(self._store, keeping=False)) as history_store:
+            with closing(HistoryStore(self._store, keeps_versions=False)) as history_store:
                 dated = yield from self._list(history_store, service)
-            with closing(HistoryStore(self._target, keeping=False)) as target:
+            with closing(HistoryStore(self._target, keeps_versions=False)) as target:
                 for ref, value in values.items():
                     yield from target.set(ref, value, self._terms(), Options(dated[ref].expires))
                     if (written := dated[ref].modified) is not None:

@@ -51,10 +51,10 @@ class StoreRecords(NamedTuple):
 
 
 class RecordsRepairResult(NamedTuple):
-    """The outcome of repairing one internal vault, ``room``. ``failure`` is set if it could not be opened."""
+    """The outcome of repairing one internal vault, ``records``. ``failure`` is set if it could not be opened."""
 
-    room: StoreRecords
-    saved: RepairResult | None
+    records: StoreRecords
+    result: RepairResult | None
     failure: FactoryWagerError | None = None
 
 

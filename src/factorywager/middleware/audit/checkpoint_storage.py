@@ -45,7 +45,7 @@ def commit_to_git(directory: str, note: str) -> Flow[str]:
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
     update = yield from _run(directory, "update-ref", REF, commit, parent or _NULL_COMMIT)
     if update.status:
-        raise ConflictError(f"{directory}: cannot update {REF}: {update.complaint}", hint="try again")
+        raise ConflictError(f"{directory}: cannot update {REF}: {update.error_line}", hint="try again")
     return commit
 
 
@@ -133,7 +133,7 @@ def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
 def _git(directory: str, *arguments: str, given: bytes | None = None) -> Flow[str]:
     result = yield from _run(directory, *arguments, stdin_data=given)
     if result.status:
-        raise PlatformError(f"{directory}: git failed: {result.complaint or 'no error message'}", native=result.status)
+        raise PlatformError(f"{directory}: git failed: {result.error_line or 'no error message'}", native=result.status)
     return result.output.decode().strip()
 
 

@@ -8,7 +8,7 @@ from time import monotonic, sleep, time_ns
 from typing import Final
 
 from ...errors import DeadlineError, StoreError
-from ...flow import Deadline, Flow, OneAtATime, Pause, Work, forks
+from ...flow import Deadline, Flow, NonReentrantMutex, Pause, Work, forks
 from ...system.files.lock import FileLock
 from . import anchors
 from .format.record import RecordDraft, draft_record
@@ -30,20 +30,20 @@ class AuditLog:
 
     Attributes:
         who: the ID of this process in records.
-        switches: the user's options when this process last wrote.
+        flags: the user's options when this process last wrote.
 
     .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str) -> None:
         self.directory = directory
-        self.switches = 0
+        self.flags = 0
         self._reset()
         forks.reset_in_child(self)
 
     def _reset(self) -> None:
         self.who = os.urandom(4).hex()
-        self._mutex = OneAtATime("the audit log")
+        self._mutex = NonReentrantMutex("the audit log")
         self._lock: FileLock | None = None
         self._writer: LogWriter | None = None
         self._backoff_until = 0.0
@@ -106,7 +106,7 @@ class AuditLog:
         state = writer.state()
         if state is None and writer.has_records():  # a power failure can leave a file without its contents
             raise make_damaged_state_error(self.directory)
-        if state is None or not state.switches & ON:
+        if state is None or not state.flags & ON:
             return None  # what was missed before does not matter: the log contains the time when it was turned off
         if self._missed:
             drafts = [draft_record("gap", {"missed": self._missed, "since": self._missed_since}), *drafts]
@@ -126,7 +126,7 @@ class AuditLog:
                 ),
                 *drafts,
             ]
-        self.switches = state.switches
+        self.flags = state.flags
         state = writer.append(state, drafts, self.who)
         writer.save_kernel_anchor(anchors.encode_anchor(state.step.number, state.last_mac, time_ns() // 1000))
         return state
@@ -151,9 +151,9 @@ class AuditLog:
         return self._missed == 1
 
     def read_state(self) -> LogState | None:
-        """The state of this log, as `writing.read_log_state` returns it; updates ``switches``."""
+        """The state of this log, as `writing.read_log_state` returns it; updates ``flags``."""
         state = read_log_state(self.directory)
-        self.switches = 0 if state is None else state.switches
+        self.flags = 0 if state is None else state.flags
         return state
 
     def sync(self, deadline: Deadline) -> Flow[None]:

@@ -61,7 +61,7 @@ class AuditRecorder:
         Raises:
             UnrecordedError: it cannot be recorded, and must be.
         """
-        required = self._is_required or bool(self.log.switches & REQUIRED)
+        required = self._is_required or bool(self.log.flags & REQUIRED)
         writes = operation.verb.writes
         started = perf_counter()
         if required and writes:
@@ -137,7 +137,7 @@ class AuditRecorder:
 
     def _after_write(self, state: LogState, context: OperationContext) -> Flow[None]:
         """Sync the record of a change to the disk, if the user chose that, and store an anchor, if one is due."""
-        if state.switches & DURABLE:
+        if state.flags & DURABLE:
             yield from self.log.sync(context.terms.deadline)
         if anchors.is_due(state) and state.store == context.store:
             yield from anchors.save_to_store(self.log, (yield from context.choose()), context.terms)

@@ -15,7 +15,7 @@ from .reading import TimeCutoff
 _MIN_BASELINE: Final = 200  # records, before an hour without any is remarkable
 
 
-class Novelty(StrEnum):
+class UnusualReason(StrEnum):
     """The reason why a record is unusual."""
 
     PROGRAM = "new program"
@@ -28,7 +28,7 @@ class Novelty(StrEnum):
 class UnusualEvent(NamedTuple):
     """A record, and the first reason that applies to it."""
 
-    why: Novelty
+    reason: UnusualReason
     event: AuditEvent
 
 
@@ -50,15 +50,15 @@ def find_unusual_events(events: Iterable[tuple[AuditEvent, bool]], since: float)
         if cutoff.is_before(event.record.time):
             found.clear()
         elif not trusted:
-            found.append(UnusualEvent(Novelty.DAMAGED, event))
+            found.append(UnusualEvent(UnusualReason.DAMAGED, event))
         elif event.failed:
-            found.append(UnusualEvent(Novelty.FAILED, event))
+            found.append(UnusualEvent(UnusualReason.FAILED, event))
         elif program not in programs:
-            found.append(UnusualEvent(Novelty.PROGRAM, event))
+            found.append(UnusualEvent(UnusualReason.PROGRAM, event))
         elif not entries <= uses:
-            found.append(UnusualEvent(Novelty.ENTRY, event))
+            found.append(UnusualEvent(UnusualReason.ENTRY, event))
         elif hours.total() >= _MIN_BASELINE and not hours[hour]:
-            found.append(UnusualEvent(Novelty.HOUR, event))
+            found.append(UnusualEvent(UnusualReason.HOUR, event))
         programs.add(program)
         uses |= entries
         hours[hour] += 1

@@ -59,7 +59,7 @@ class Segment(NamedTuple):
                 else Segment(self.name + COMPRESSED_SUFFIX, self.path + COMPRESSED_SUFFIX).data()
             )
         except OSError as error:
-            raise FAILURES.translate(error, self.path, "read", follows=False) from None
+            raise FAILURES.translate(error, self.path, "read", follows_links=False) from None
 
 
 def list_segments(directory: str) -> list[Segment]:

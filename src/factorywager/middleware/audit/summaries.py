@@ -30,19 +30,19 @@ _SETTLE_NANOSECONDS: Final = (
 _MAX_TIME: Final = 253_402_214_400 * 10**6  # the last day that a `datetime` can hold, in microseconds since 1970
 
 
-class Activity(NamedTuple):
+class AuditActivity(NamedTuple):
     """What a log has recorded since a certain time.
 
     Attributes:
         segments: the actions in each segment, in the log's order.
-        reaches: whether the log has records from before that time.
+        has_older_records: whether the log has records from before that time.
     """
 
     segments: list[dict[AuditAction, Occurrences]]
-    reaches: bool
+    has_older_records: bool
 
 
-def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = True) -> Activity:
+def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = True) -> AuditActivity:
     """Group the records that `LogReader.latest` returns, as far as they refer to entries.
 
     Args:
@@ -62,7 +62,7 @@ def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = Tru
     found = [summary.actions for summary in summaries[at:]]
     if line:
         found[0] = dict(_drop_earlier(found[0], line))
-    return Activity(found, (at, line) != (0, 0))
+    return AuditActivity(found, (at, line) != (0, 0))
 
 
 def _drop_earlier(actions: dict[AuditAction, Occurrences], start: int) -> Iterator[tuple[AuditAction, Occurrences]]:

@@ -40,11 +40,11 @@ def get_log_directory() -> str:
     return f"{default_home()}{os.sep}audit"
 
 
-def turn_on(operations: BaseOperations, switches: int) -> Flow[LogState]:
+def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
     """Record every operation of this user from now on; an earlier log is continued.
 
     Args:
-        switches: the user's options, of `audit.format.state.CHOICES`; they replace earlier ones.
+        flags: the user's options, of `audit.format.state.CHOICES`; they replace earlier ones.
 
     Raises:
         ArgumentValueError: the store keeps nothing, so that the log could not be checked later.
@@ -66,14 +66,14 @@ def turn_on(operations: BaseOperations, switches: int) -> Flow[LogState]:
     else:
         yield from read_seed(operations, state)  # a log that cannot be checked is not continued
     if operations.caller.rehearsing:
-        return state._replace(switches=switches | ON)
+        return state._replace(flags=flags | ON)
     log = AuditLog(path)
     writer = yield from log.acquire()
     try:
         with suppress(CorruptError):  # the recovered one takes its place
             state = writer.state() or state
-        state = state._replace(switches=switches | ON)
-        chosen = [name for name, switch in CHOICES.items() if switch & switches]
+        state = state._replace(flags=flags | ON)
+        chosen = [name for name, switch in CHOICES.items() if switch & flags]
         return log.append(writer, state, [draft_record("on", {"who": log.who, "chosen": chosen})])
     finally:
         log.release()
@@ -99,7 +99,7 @@ def turn_off(*, dry_run: bool) -> Flow[LogState | None]:
     writer = yield from log.acquire()
     try:
         state = log.append(writer, writer.state() or state, [draft_record("off", {"who": log.who})])
-        state = state._replace(switches=state.switches & ~ON)
+        state = state._replace(flags=state.flags & ~ON)
         writer.save(state)
         return state
     finally:

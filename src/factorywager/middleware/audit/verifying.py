@@ -47,7 +47,7 @@ class LogFault(NamedTuple):
         last = self.first + self.missing - 1
         which = f"record {last:,} is" if self.missing == 1 else f"records {self.first:,} to {last:,} are"
         if not self.line:
-            return f"the log does not match {describe_witness(self.where)}: {which} missing or replaced"
+            return f"the log does not match {describe_anchor_location(self.where)}: {which} missing or replaced"
         if not self.missing:
             return (
                 f"{self.where}:{self.line}: {self.lines} {'line does' if self.lines == 1 else 'lines do'} not "
@@ -56,7 +56,7 @@ class LogFault(NamedTuple):
         return f"{self.where}:{self.line}: {which} {'modified or missing' if self.lines else 'missing'}"
 
 
-def describe_witness(by: str) -> str:
+def describe_anchor_location(by: str) -> str:
     """`StoredAnchor.by`, which is also a value in JSON, as a message shows it."""
     names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
     return names.get(by, describe_store(by))
@@ -65,7 +65,7 @@ def describe_witness(by: str) -> str:
 class StoredAnchor(NamedTuple):
     """An anchor and the name of the place that holds it."""
 
-    by: str
+    location: str
     anchor: LogAnchor
 
 
@@ -76,8 +76,8 @@ class LogVerdict(NamedTuple):
         records: the number of intact records.
         end: the number that the next record gets, as far as the files show.
         faults: what is wrong.
-        complete: the anchor that confirms the most records; ``None`` if there is none, or if there are faults.
-        unasked: the anchor locations that were unavailable, each with the reason.
+        confirmed_by: the anchor that confirms the most records; ``None`` if there is none, or if there are faults.
+        unavailable_anchors: the anchor locations that were unavailable, each with the reason.
         notes: records about the log itself: when it was off, what could not be recorded.
         accepted: the faults that the user has acknowledged; see `accept`.
     """
@@ -85,8 +85,8 @@ class LogVerdict(NamedTuple):
     records: int
     end: int
     faults: list[LogFault]
-    complete: StoredAnchor | None
-    unasked: dict[str, str]
+    confirmed_by: StoredAnchor | None
+    unavailable_anchors: dict[str, str]
     notes: list[LogRecord]
     accepted: list[LogFault] = []  # noqa: RUF012 - it is never changed
 
@@ -118,7 +118,7 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
                 unavailable[by] = "it has no checkpoint of this log yet"
             else:
                 stored_anchors.append(StoredAnchor(by, anchor))
-    return _verify_segments(directory, seed, stored_anchors)._replace(unasked=unavailable)
+    return _verify_segments(directory, seed, stored_anchors)._replace(unavailable_anchors=unavailable)
 
 
 def _read_kernel_anchor(log: str) -> Flow[LogAnchor | None]:

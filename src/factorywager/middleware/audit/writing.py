@@ -187,8 +187,8 @@ class LogWriter:
             text: comes before them.
         """
         assert self._segment is not None
-        log, step, previous_mac, segment, size, anchored, anchored_at, switches, store = state
-        time, clear = time_ns() // 1000, switches & CLEAR_NAMES != 0
+        log, step, previous_mac, segment, size, anchored, anchored_at, flags, store = state
+        time, clear = time_ns() // 1000, flags & CLEAR_NAMES != 0
         for draft in drafts:
             encoded = encode_record(draft, step, previous_mac, time, clear=clear)
             previous_mac = encoded[CODE]
@@ -196,7 +196,7 @@ class LogWriter:
             text += encoded + b"\n"
         self._segment.write(text, size)
         size += len(text)
-        state = LogState(log, step, previous_mac, segment, size, anchored, anchored_at, switches, store)
+        state = LogState(log, step, previous_mac, segment, size, anchored, anchored_at, flags, store)
         self._state.write(encode(state), 0)
         self._last = state
         return state

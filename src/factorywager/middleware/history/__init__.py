@@ -36,14 +36,14 @@ class HistoryMiddleware:
     """The middleware that adds previous versions and expiry dates to a keyring.
 
     Args:
-        keeping: whether to save values that are replaced.
+        keeps_versions: whether to save values that are replaced.
     """
 
     verbs = _ALWAYS | _READING | {Verb.LIST}
     every_read = False
 
-    def __init__(self, keeping: bool) -> None:
-        self.keeping = keeping
+    def __init__(self, keeps_versions: bool) -> None:
+        self.keeps_versions = keeps_versions
         self._archived: dict[Store, HistoryStore] = {}
         self._dates: dict[str, str] = {}
 
@@ -75,7 +75,7 @@ class HistoryMiddleware:
         if wrapped is None:
             from .store import HistoryStore
 
-            wrapped = self._archived.setdefault(store, HistoryStore(store, keeping=self.keeping))
+            wrapped = self._archived.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
         return wrapped
 
 

@@ -20,21 +20,21 @@ class ValuePart(NamedTuple):
 
     Attributes:
         name: a JSON pointer (RFC 6901), or what a URL's part is called.
-        one, other: its fingerprint in each value; ``None`` if it is not there.
+        left, right: its fingerprint in each value; ``None`` if it is not there.
     """
 
     name: str
-    one: str | None
-    other: str | None
+    left: str | None
+    right: str | None
 
     @property
     def outcome(self) -> Literal["same", "changed", "added", "removed"]:
         """The change from the one value to the other."""
-        if self.one == self.other:
+        if self.left == self.right:
             return "same"
-        if self.one is None:
+        if self.left is None:
             return "added"
-        return "removed" if self.other is None else "changed"
+        return "removed" if self.right is None else "changed"
 
 
 def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[ValuePart]:

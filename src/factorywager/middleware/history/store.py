@@ -50,16 +50,17 @@ class HistoryStore:
 
     Args:
         store: an OS keyring, which also keeps the archive's key.
-        keeping: whether to archive replaced values. Versions that are already archived can always be read and restored.
+        keeps_versions: whether to archive replaced values. Versions that are already archived can always be read and
+        restored.
 
     .. versionadded:: 1.4
     """
 
     keeps_expiry = True
 
-    def __init__(self, store: Store, *, keeping: bool) -> None:
+    def __init__(self, store: Store, *, keeps_versions: bool) -> None:
         self._store = store
-        self._keeps_versions = keeping
+        self._keeps_versions = keeps_versions
         # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
         attributes = vars(self)
         attributes.update(

@@ -45,7 +45,7 @@ class OfflineMiddleware:
     Args:
         seconds: how long a value may be used after it was read from the server.
         open_keys: opens the local store that keeps the key of the cache.
-        serves: whether to fill and use the cache. If false, secrets that are written are only removed from it.
+        is_enabled: whether to fill and use the cache. If false, secrets that are written are only removed from it.
 
     .. versionadded:: 1.4
     """
@@ -53,10 +53,10 @@ class OfflineMiddleware:
     verbs = _READING | frozenset(verb for verb in Verb.ALL if verb.writes)
     every_read = False
 
-    def __init__(self, seconds: float, open_keys: Callable[[Terms], BaseOperations], *, serves: bool) -> None:
+    def __init__(self, seconds: float, open_keys: Callable[[Terms], BaseOperations], *, is_enabled: bool) -> None:
         self.seconds = seconds
         self._open_keys = open_keys
-        self._serves = serves
+        self._is_enabled = is_enabled
         self._copies: dict[tuple[str, str], OfflineCache] = {}
 
     def close(self) -> None:
@@ -91,12 +91,12 @@ class OfflineMiddleware:
         if cache is None:
             return (yield from call_next())
         terms, reads = context.terms, operation.verb in _READING
-        if reads and self._serves and (remaining := terms.deadline.remaining()) is not None:
+        if reads and self._is_enabled and (remaining := terms.deadline.remaining()) is not None:
             context.terms = terms._replace(deadline=Deadline(remaining / 2))  # the copy needs some time too
         try:
             found = yield from call_next()
         except StoreError as error:
-            if reads and self._serves and _is_unreachable(error):
+            if reads and self._is_enabled and _is_unreachable(error):
                 cached = yield from self._try_cache(
                     context, cache.read_fresh(service, operation.names, self.seconds, terms)
                 )
@@ -111,7 +111,7 @@ class OfflineMiddleware:
             context.terms = terms
         if not reads:
             yield from self._try_cache(context, cache.forget(service, operation.names, terms))
-        elif self._serves:
+        elif self._is_enabled:
             yield from self._try_cache(
                 context, cache.save(service, operation.names, _as_partial_values(operation, found), terms)
             )

@@ -43,7 +43,9 @@ def prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> Private
 
 
 def _try_unlock_options(prompter: UserPrompter, record: KeyRecord) -> PrivateKey:
-    options = [option for kind in (PLUGIN, IDENTITY, PASSPHRASE) for option in record.ways if option.kind == kind]
+    options = [
+        option for kind in (PLUGIN, IDENTITY, PASSPHRASE) for option in record.unlock_options if option.kind == kind
+    ]
     failure: StoreError = UnavailableError.for_now("this version cannot unlock the key", hint="upgrade FactoryWager")
     for number, option in enumerate(options):
         if number and not isinstance(failure, LockedError):

@@ -65,7 +65,7 @@ class KeyRecord(NamedTuple):
 
     public: PublicKey
     created: int
-    ways: Sequence[UnlockOption]
+    unlock_options: Sequence[UnlockOption]
     retired: Mapping[str, bytes]
     pinentry: str | None = None
 
@@ -118,7 +118,8 @@ class KeyRecord(NamedTuple):
             "public": str(self.public),
             "created": self.created,
             "ways": [
-                {"kind": option.kind, "file": b64encode(option.file).decode(), **option.details} for option in self.ways
+                {"kind": option.kind, "file": b64encode(option.file).decode(), **option.details}
+                for option in self.unlock_options
             ],
             "retired": {key_id: b64encode(file).decode() for key_id, file in self.retired.items()},
             "pinentry": self.pinentry,

@@ -32,10 +32,10 @@ def try_delivery(
     request = DeliveryRequest(
         resolver.environment,
         warnings.append,
-        admits=lambda name: name in values or name not in resolver.manifest.declarations,
+        may_deliver=lambda name: name in values or name not in resolver.manifest.declarations,
         is_hook=True,  # which never prompts
         advise=warnings.append if has_files else lambda _: None,
-        serves_members=False,
+        includes_members=False,
     )
     delivery = DotenvDelivery(resolver, request)
     for name, each in outcomes.items():

@@ -35,8 +35,8 @@ class MigrateChoice(NamedTuple):
         service: the destination service.
         named: the variables that the user named.
         references: variables whose values refer to entries already.
-        limited: whether the options named the values, so that other likely secrets stay on purpose.
-        answered: whether the user was shown the values, and chose among them.
+        is_explicit: whether the options named the values, so that other likely secrets stay on purpose.
+        is_confirmed: whether the user was shown the values, and chose among them.
         selection: the options, or the user's answer.
     """
 
@@ -45,8 +45,8 @@ class MigrateChoice(NamedTuple):
     left: Sequence[SkippedValue]
     named: frozenset[str]
     references: Sequence[str]
-    limited: bool
-    answered: bool
+    is_explicit: bool
+    is_confirmed: bool
     selection: MigrationSelection = MigrationSelection()
 
 
@@ -82,15 +82,15 @@ def choose_values(
         offered = [
             value
             for value in list_skipped_values(sources, [])
-            if not value.fixed and value.found.key not in options.without
+            if not value.must_stay and value.found.key not in options.without
         ]
         preselected = {value.found.key for value in chosen if value.found.value and not is_reference(value.found.value)}
         if offered and preselected:
             before_prompt()
             selected = _ask(session, offered, preselected) | {value.found.key for value in chosen} - preselected
             selection = selection._replace(only=tuple(selected))
-            return apply_selection(session, options, sources, destination, selection, answered=True)
-    return apply_selection(session, options, sources, destination, selection, answered=False, chosen=chosen)
+            return apply_selection(session, options, sources, destination, selection, is_confirmed=True)
+    return apply_selection(session, options, sources, destination, selection, is_confirmed=False, chosen=chosen)
 
 
 def apply_selection(
@@ -100,7 +100,7 @@ def apply_selection(
     destination: MigrationDestination,
     selection: MigrationSelection,
     *,
-    answered: bool,
+    is_confirmed: bool,
     chosen: Sequence[ChosenValue] | None = None,
 ) -> MigrateChoice:
     """Name the selected values' entries in a destination, without asking.
@@ -121,9 +121,10 @@ def apply_selection(
         else value
         for value in chosen
     ]
-    if chosen and destination.former is not None:
+    if chosen and destination.previous_service is not None:
         session.output.warning(
-            f"secrets migrated from this folder earlier are in the service {destination.former}; use --service to "
+            f"secrets migrated from this folder earlier are in the service {destination.previous_service}; use "
+            f"--service to "
             f"read them"
         )
     left = list_skipped_values(sources, chosen)
@@ -134,13 +135,13 @@ def apply_selection(
         chosen,
         service,
         [
-            value._replace(why="--except", fixed=False) if value.found.key in options.without else value
+            value._replace(skip_reason="--except", must_stay=False) if value.found.key in options.without else value
             for value in left
         ],
         named,
         list(dict.fromkeys(found.key for source in sources for found in source.found if is_reference(found.value))),
-        limited=bool(options.only) or options.from_env,
-        answered=answered,
+        is_explicit=bool(options.only) or options.from_env,
+        is_confirmed=is_confirmed,
         selection=selection,
     )
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .destination import MigrationDestination
     from .migrate import Options
 
-_UNDECLARABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", outside=False)
+_UNDECLARABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", is_external=False)
 
 
 class ManifestPlan(NamedTuple):

@@ -24,7 +24,7 @@ from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...project.project import Project
     from ...project.value_files import ValueFile
     from ...records.journal import Journal
@@ -39,9 +39,9 @@ class MigrationDestination(NamedTuple):
         base: the project's service; each profile has an additional one.
         folder: the folder in which the search for the manifest begins, or that gets one.
         project: the folder's project; ``None`` if there is none yet.
-        former: the service of earlier values of the folder, if it is a different one.
-        advice: the hint for a conflict with other values; ``None`` if they may be another project's.
-        apart: a service that would separate this project's values from the conflicting ones.
+        previous_service: the service of earlier values of the folder, if it is a different one.
+        conflict_hint: the hint for a conflict with other values; ``None`` if they may be another project's.
+        separate_service: a service that would separate this project's values from the conflicting ones.
         fallback: the folder's own service, if this is the shared one, for values that would overwrite others there.
     """
 
@@ -49,14 +49,14 @@ class MigrationDestination(NamedTuple):
     base: str
     folder: str
     project: Project | None = None
-    former: str | None = None
-    advice: str | None = None
-    apart: str | None = None
+    previous_service: str | None = None
+    conflict_hint: str | None = None
+    separate_service: str | None = None
     fallback: MigrationDestination | None = None
 
 
 def find_destination(
-    session: Session, options: Options, sources: Sequence[ValueFile], journals: Sequence[Journal[FileNote]]
+    session: Session, options: Options, sources: Sequence[ValueFile], journals: Sequence[Journal[FileRecord]]
 ) -> MigrationDestination:
     """The destination of these files' values: the service that the user has named, else that of their project.
 
@@ -78,9 +78,9 @@ def find_destination(
     project = _load_project(session, folder, profile)
     if options.declare and project is None and not _has_programs(folder):
         folder = cwd
-    services = ProjectServices.of([os.path.join(folder, ".env")], journals)
+    services = ProjectServices.for_files([os.path.join(folder, ".env")], journals)
     if not options.declare and is_settings_folder(folder):
-        services = services._replace(own=None)
+        services = services._replace(derived=None)
     parent_manifest = None if project is None else project.manifest
     is_member = project is not None and may_include(project.directory, folder)
     if (
@@ -92,11 +92,15 @@ def find_destination(
     shared = session.settings.service
     if session.has_named_service:
         return MigrationDestination(
-            session.service, session.service, folder, project, apart=services.other_than(session.service)
+            session.service,
+            session.service,
+            folder,
+            project,
+            separate_service=services.find_alternative(session.service),
         )
     if project is not None:
         manifest = project.manifest
-        former = None if services.earlier in (None, shared, manifest.service) else services.earlier
+        former = None if services.previous in (None, shared, manifest.service) else services.previous
         service, base = manifest.services[0], manifest.service
     else:
         drafts = DeclarationDrafts(folder)
@@ -105,29 +109,31 @@ def find_destination(
         referenced_service = (
             drafts.guess_service()
         )  # where references in the files lead already: `init` chooses it, too
-        is_loose = {referenced_service, services.earlier} <= {None, shared} and folder_services.find_folder_service(
+        is_loose = {referenced_service, services.previous} <= {None, shared} and folder_services.find_folder_service(
             folder
         ) is None
-        if is_loose and not options.declare and services.own is not None:
-            hint = _advise_on_conflict(folder, cwd, is_new=services.earlier is None)
+        if is_loose and not options.declare and services.derived is not None:
+            hint = _advise_on_conflict(folder, cwd, is_new=services.previous is None)
             own_service = MigrationDestination(
-                services.own, services.own, folder, None, referenced_service or services.earlier, hint
+                services.derived, services.derived, folder, None, referenced_service or services.previous, hint
             )
-            return MigrationDestination(shared, shared, folder, advice=hint, apart=services.own, fallback=own_service)
-        base, former = referenced_service or services.proposed or shared, None
+            return MigrationDestination(
+                shared, shared, folder, conflict_hint=hint, separate_service=services.derived, fallback=own_service
+            )
+        base, former = referenced_service or services.preferred or shared, None
         # the manifest is shared with teammates, whose shared service has other entries
-        if options.declare and base in (services.own, shared):
+        if options.declare and base in (services.derived, shared):
             subproject_service = (
                 name_subproject_service(parent_manifest, folder) if parent_manifest is not None and is_member else None
             )
-            base = subproject_service or services.own or shared
+            base = subproject_service or services.derived or shared
         service = f"{base}/{profile}" if profile else base
     advice = (
         None
         if base == shared
-        else _advise_on_conflict(folder, cwd, is_new=project is None and services.earlier is None)
+        else _advise_on_conflict(folder, cwd, is_new=project is None and services.previous is None)
     )
-    return MigrationDestination(service, base, folder, project, former, advice, services.other_than(service))
+    return MigrationDestination(service, base, folder, project, former, advice, services.find_alternative(service))
 
 
 def _advise_on_conflict(folder: str, cwd: str, *, is_new: bool) -> str:
@@ -171,7 +177,7 @@ def _is_subproject(
 
     It has programs of its own, or it is the current one, and the project above has values of the same variables.
     """
-    if find_manifest_in(folder) is not None or services.earlier == project.manifest.service:
+    if find_manifest_in(folder) is not None or services.previous == project.manifest.service:
         return False
     if _has_programs(folder) or folder != os.path.realpath(os.curdir):
         return _has_programs(folder)

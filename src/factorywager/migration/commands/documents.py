@@ -41,7 +41,7 @@ class MigratedEntry(TypedDict):
     ]
 
 
-class NotTaken(TypedDict):
+class UnselectedValue(TypedDict):
     """A value that no option took."""
 
     file: str | None
@@ -51,7 +51,7 @@ class NotTaken(TypedDict):
     why: Annotated[str, Schema(description="why the value was skipped, such as: configuration, a placeholder")]
 
 
-class StartToChange(TypedDict):
+class StartCommandEdit(TypedDict):
     """A line that starts a program, as it has to be from now on."""
 
     file: str
@@ -70,8 +70,8 @@ class Migrated(TypedDict):
     undo_until: Moment | None
     files: list[MigratedFile]
     entries: list[MigratedEntry]
-    left: list[NotTaken]
-    starts: Annotated[list[StartToChange], Schema(description="edits that other tools need to receive the values")]
+    left: list[UnselectedValue]
+    starts: Annotated[list[StartCommandEdit], Schema(description="edits that other tools need to receive the values")]
 
 
 class RevertedPart(TypedDict):
@@ -186,7 +186,7 @@ class Adoptions(TypedDict):
     left: list[NotAdopted]
 
 
-class Proposed(TypedDict):
+class DraftedVariable(TypedDict):
     """One variable that `init` declared."""
 
     name: str
@@ -201,11 +201,11 @@ class Initialized(TypedDict):
     path: str
     project: str
     service: str
-    variables: list[Proposed]
+    variables: list[DraftedVariable]
     dry_run: DryRun
 
 
-class Tried(TypedDict):
+class TriedSource(TypedDict):
     """A source that was asked and had no value."""
 
     source: str
@@ -218,7 +218,7 @@ class VariableChecked(TypedDict):
     name: str
     status: Annotated[str, Schema(enum=list(get_args(Status)))]
     source: Annotated[str | None, Schema(description="the source that provided the value")]
-    tried: list[Tried]
+    tried: list[TriedSource]
     problem: str | None
     due: Annotated[
         str | None, Schema(description="when the value is due for rotation; null if there is no policy or date")

@@ -197,7 +197,7 @@ def _resolve_op(session: Session, options: Options, gathered: ImportInput, *, ma
     wanted = [
         each
         for each in values
-        if each.file.takes and each.problem is None and each.name not in options.without
+        if each.file.is_selected and each.problem is None and each.name not in options.without
         if each.name in options.only or not options.only
     ]
     if not wanted or not (options.resolve_op or (may_ask and ask_to_resolve(session, wanted))):

@@ -63,7 +63,7 @@ def import_encrypted(
     if (
         may_ask
         and plan.jobs
-        and not (selection.every or selection.only)
+        and not (selection.include_all or selection.only)
         and not confirm_step(session, f"Copy them to {name_store(session)}?")
     ):
         return Result(text="Nothing was imported.")
@@ -93,7 +93,7 @@ def import_encrypted(
         lambda: _make_document(session, plan, sources, job_progresses),
         text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
         failure=failure,
-        status=EXIT_FOUND if any(each.is_stuck for each in plan.skipped) else 0,
+        status=EXIT_FOUND if any(each.is_blocked for each in plan.skipped) else 0,
     )
 
 
@@ -120,8 +120,8 @@ def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile
         output.note(f"  {join_names(names)}")
     reasons: dict[str, list[str]] = {}
     for each in plan.skipped:
-        if each.is_stuck:
-            reasons.setdefault(each.why, []).append(each.found.key)
+        if each.is_blocked:
+            reasons.setdefault(each.skip_reason, []).append(each.found.key)
     for reason, stuck in reasons.items():
         output.warning(f"skipped {join_names(stuck)}: {reason}")
     if risky := [name for name in names if is_dangerous(name)]:
@@ -177,7 +177,13 @@ def _make_document(
             for step in job_progress.plan.steps
         ],
         left=[
-            {"file": each.source.given, "variable": each.found.key, "line": None, "looks_like": None, "why": each.why}
+            {
+                "file": each.source.given,
+                "variable": each.found.key,
+                "line": None,
+                "looks_like": None,
+                "why": each.skip_reason,
+            }
             for each in plan.skipped
         ],
     )

@@ -33,7 +33,7 @@ def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
         if answer in ("n", "no"):
             return frozenset()
         if answer in ("c", "choose"):
-            others = {each.name: each.reason for plan in batch.plans for each in plan.left if not each.is_fixed}
+            others = {each.name: each.reason for plan in batch.plans for each in plan.left if not each.must_stay}
             return _choose(session, proposed, others)
     return None
 
@@ -80,7 +80,7 @@ def confirm_overwriting(session: Session, migrations: Migrator, jobs: Sequence[M
     """Warn of stored values that other projects share, and ask whether to overwrite those that differ."""
     names: dict[str, bool] = {}
     for job in jobs:
-        replaces = () if job.edit is None else job.edit.replaces
+        replaces = () if job.edit is None else job.edit.replaceable_entries
         steps = session.run(migrations.plan(job)).steps
         conflicts = [step for step in steps if step.state == "conflict" and step.name not in replaces]
         if conflicts:

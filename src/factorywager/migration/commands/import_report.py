@@ -80,14 +80,16 @@ class ImportReport:
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
         is_explicit = bool(getattr(options, "files", ()))
         left = [each for plan in batch.plans for each in (*plan.left, *_find_strays(plan, is_explicit=is_explicit))]
-        self._left = [each for each in left if each.file.takes and each.found.value]
+        self._left = [each for each in left if each.file.is_selected and each.found.value]
         self._stuck = [each for each in self._left if self._is_stuck(each)]
 
     def announce(self) -> None:
         """List the secrets, the values that stay in plaintext, and the changes in behavior."""
         if self._moved:
-            files = join_names(move.file.shown for move in self._moved)
-            settings = sum(each.reason is None or (each.is_committed and each.why == COMMITTED) for each in self._left)
+            files = join_names(move.file.display_path for move in self._moved)
+            settings = sum(
+                each.reason is None or (each.is_committed and each.skip_reason == COMMITTED) for each in self._left
+            )
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
@@ -99,10 +101,10 @@ class ImportReport:
         """Warn of the secrets that stay, and of the changes in behavior."""
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._stuck:
-            name = f"an earlier line for {each.name}" if each.why == OTHERS_STAY else each.name
-            reasons.setdefault((each.file.shown, _EXPLANATIONS.get(each.why) or describe_skip(each.why)), []).append(
-                name
-            )
+            name = f"an earlier line for {each.name}" if each.skip_reason == OTHERS_STAY else each.name
+            reasons.setdefault(
+                (each.file.display_path, _EXPLANATIONS.get(each.skip_reason) or describe_skip(each.skip_reason)), []
+            ).append(name)
         for (file, explanation), names in reasons.items():
             self._session.output.warning(
                 f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {explanation}"
@@ -155,12 +157,12 @@ class ImportReport:
 
     def _is_stuck(self, candidate: ImportCandidate) -> bool:
         """Whether a value stays that the user expects to move."""
-        if candidate.why == COMMITTED:
+        if candidate.skip_reason == COMMITTED:
             return False
         if self._only:
-            return candidate.is_fixed and candidate.name in self._only
+            return candidate.must_stay and candidate.name in self._only
         is_secret = candidate.reason is not None or candidate.is_wanted
-        return is_secret and candidate.is_fixed and candidate.name not in self._without
+        return is_secret and candidate.must_stay and candidate.name not in self._without
 
     def _summarize(self) -> Iterator[str]:
         batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
@@ -178,11 +180,11 @@ class ImportReport:
                 f"dotenv loader."
             )
         if not batch.jobs:
-            files = join_names(file.shown for file in self._gathered.files)
+            files = join_names(file.display_path for file in self._gathered.files)
             is_left = self._is_answered or any(each.reason for each in self._left)
             secrets = "secrets" if batch.root.file is None else "new secrets"
             yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
-            if defaults := [each.name for each in self._left if each.is_committed and each.why == COMMITTED]:
+            if defaults := [each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED]:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
@@ -197,7 +199,7 @@ class ImportReport:
     def _list_next_steps(self) -> Iterator[str]:
         batch, dry_run = self.batch, self._dry_run
         others = self._session.run(find_other_files(self._gathered, Deadline(self._session.options.timeout)))
-        encrypted = [file.shown for file in self._gathered.files if file.source.is_encrypted]
+        encrypted = [file.display_path for file in self._gathered.files if file.source.is_encrypted]
         if batch.jobs and not dry_run:
             yield ""
         if encrypted:
@@ -230,7 +232,7 @@ class ImportReport:
         return build_migrated(
             self._session,
             self.job_progresses,
-            source=files[0].shown if len(files) == 1 else None,
+            source=files[0].display_path if len(files) == 1 else None,
             service=self.batch.jobs[0].service if self.batch.jobs else self.batch.root.service,
             treatment="replace",
             files=[
@@ -243,11 +245,11 @@ class ImportReport:
             ],
             left=[
                 {
-                    "file": each.file.shown,
+                    "file": each.file.display_path,
                     "variable": each.name,
                     "line": each.found.line,
                     "looks_like": each.reason,
-                    "why": "--except" if each.name in self._without else each.why,
+                    "why": "--except" if each.name in self._without else each.skip_reason,
                 }
                 for each in self._left
             ],
@@ -262,7 +264,7 @@ def describe_replaced(
         step.found.key
         for job, job_progress in zip(jobs, job_progresses, strict=True)
         for step in (() if job_progress.plan is None else job_progress.plan.steps)
-        if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaces)
+        if step.state == "conflict" and (job.edit is None or step.name not in job.edit.replaceable_entries)
     ]
     if names:
         verb = "Would replace" if dry_run else "Replaced"
@@ -279,14 +281,14 @@ def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandi
         source, reading = file.source, LineReading("", None)
         for found in source.found:
             for reason in filter(
-                None, (find_secret_reason(source, found._replace(value=other)) for other in found.others)
+                None, (find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values)
             ):
-                yield ImportCandidate(file, found, reading, reason, OTHERS_STAY, is_fixed=True)
-        if file.takes and not os.path.basename(file.path).endswith(".example"):
+                yield ImportCandidate(file, found, reading, reason, OTHERS_STAY, must_stay=True)
+        if file.is_selected and not os.path.basename(file.path).endswith(".example"):
             for line, reason in find_unparsed_secrets(source):
                 skip_reason = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
                 yield ImportCandidate(
-                    file, FoundValue(f"line {line}", "?", line), reading, reason, skip_reason, is_fixed=True
+                    file, FoundValue(f"line {line}", "?", line), reading, reason, skip_reason, must_stay=True
                 )
 
 

@@ -143,16 +143,16 @@ def _propose_service(session: Session, directory: str) -> str | None:
 
     file = os.path.join(directory, ".env")
     try:
-        return ProjectServices.of([file], session.run(read_journals(session.operations))).proposed
+        return ProjectServices.for_files([file], session.run(read_journals(session.operations))).preferred
     except StoreError:
-        return ProjectServices.of([file], ()).proposed
+        return ProjectServices.for_files([file], ()).preferred
 
 
 def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) -> str:
     """A note about the manifest that was written."""
     count = "1 variable" if len(draft.declarations) == 1 else f"{len(draft.declarations) or 'no'} variables"
     text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(draft.path)} with {count}."
-    unshared = draft.unshared
+    unshared = draft.local_settings
     if not unshared:
         return text
     names = join_first(unshared, _MAX_NAMES)

@@ -61,12 +61,12 @@ from .runs import (
 
 if TYPE_CHECKING:
     from ...project.manifest_file import ManifestChange
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from .documents import Forgotten, Migrated, MigrationRuns, Reverted
 
 
-class MigrateVerb(StrEnum):
+class MigrateAction(StrEnum):
     """The action of one run of the command."""
 
     MIGRATE = "migrate"
@@ -78,10 +78,10 @@ class MigrateVerb(StrEnum):
 
 # besides these a verb takes the common options; all others are rejected, as they would have no effect
 _OPTIONS_BY_VERB: Final = {
-    MigrateVerb.RESUME: {"files", "run", "dry_run"},
-    MigrateVerb.UNDO: {"files", "run", "dry_run", "force"},
-    MigrateVerb.FORGET: {"files", "run", "dry_run", "force", "all"},
-    MigrateVerb.LIST: {"files"},
+    MigrateAction.RESUME: {"files", "run", "dry_run"},
+    MigrateAction.UNDO: {"files", "run", "dry_run", "force"},
+    MigrateAction.FORGET: {"files", "run", "dry_run", "force", "all"},
+    MigrateAction.LIST: {"files"},
 }
 
 
@@ -138,11 +138,11 @@ class Options(DryRunOptions):
     run: str | None = option("--run", "ID", "migration to resume, undo or forget (see --list for IDs)")
 
     @property
-    def verb(self) -> MigrateVerb:
-        for verb in (MigrateVerb.RESUME, MigrateVerb.UNDO, MigrateVerb.FORGET, MigrateVerb.LIST):
+    def verb(self) -> MigrateAction:
+        for verb in (MigrateAction.RESUME, MigrateAction.UNDO, MigrateAction.FORGET, MigrateAction.LIST):
             if getattr(self, verb):
                 return verb
-        return MigrateVerb.MIGRATE
+        return MigrateAction.MIGRATE
 
     def check(self) -> None:
         """Reject options that would have no effect.
@@ -155,10 +155,10 @@ class Options(DryRunOptions):
         for field in self.FIELDS:
             if field.name in common or field.name == verb or getattr(self, field.name) == field.default:
                 continue
-            if (field.name == "run") if verb is MigrateVerb.MIGRATE else field.name not in _OPTIONS_BY_VERB[verb]:
-                context = "without --resume, --undo or --forget" if verb is MigrateVerb.MIGRATE else f"with --{verb}"
+            if (field.name == "run") if verb is MigrateAction.MIGRATE else field.name not in _OPTIONS_BY_VERB[verb]:
+                context = "without --resume, --undo or --forget" if verb is MigrateAction.MIGRATE else f"with --{verb}"
                 raise ArgumentValueError(f"{field.label} cannot be used {context}", hint=f"remove {field.label}")
-        if verb is MigrateVerb.FORGET and self.all and (self.files or self.run):
+        if verb is MigrateAction.FORGET and self.all and (self.files or self.run):
             raise ArgumentValueError("--all cannot be combined with FILES or --run")
         if self.declare and self.from_env:
             raise ArgumentValueError("--declare needs a file and cannot be used with --from-env")
@@ -179,15 +179,15 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
     migrations = Migrator(session.operations, session.open_store, int(time.time()))
     try:
         match options.verb:
-            case MigrateVerb.MIGRATE:
+            case MigrateAction.MIGRATE:
                 return _migrate(session, options, migrations)
-            case MigrateVerb.RESUME:
+            case MigrateAction.RESUME:
                 return _resume(session, options, migrations)
-            case MigrateVerb.UNDO:
+            case MigrateAction.UNDO:
                 return _undo(session, options, migrations)
-            case MigrateVerb.FORGET:
+            case MigrateAction.FORGET:
                 return _forget(session, options, migrations)
-            case MigrateVerb.LIST:
+            case MigrateAction.LIST:
                 selector = MigrationSelector(files=options.files, service=options.service)
                 return build_list_result(session, selector.select(session.run(migrations.list_journals())))
     finally:
@@ -225,7 +225,9 @@ def _migrate(
         session, options, migrations, choice, destination.fallback
     ):
         destination = destination.fallback
-        choice = apply_selection(session, options, sources, destination, choice.selection, answered=choice.answered)
+        choice = apply_selection(
+            session, options, sources, destination, choice.selection, is_confirmed=choice.is_confirmed
+        )
     chosen = choice.chosen
     filenames = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, filenames, options.treatment, choice, dry_run=options.dry_run)
@@ -241,16 +243,16 @@ def _migrate(
         chosen,
         options.treatment,
         options.force,
-        destination.apart,
+        destination.separate_service,
         provider,
         project.declared,
         [*project.files, *(_plan_service_record(session, destination) if paths else ())],
         options.declare,
-        destination.advice,
+        destination.conflict_hint,
     )
-    if job.beside:  # a manifest, or the record of the folder's service
+    if job.manifest_changes:  # a manifest, or the record of the folder's service
         session.new_services.add(job.service)
-    if destination.advice is not None:
+    if destination.conflict_hint is not None:
         job = _confirm_overwriting(session, options, migrations, job)
     try:
         if options.dry_run:
@@ -315,7 +317,7 @@ def _plan_service_record(session: Session, destination: MigrationDestination) ->
     return [] if record is None else [record]
 
 
-def check_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileNote]]) -> None:
+def check_interrupted(session: Session, paths: set[str], journals: Sequence[Journal[FileRecord]]) -> None:
     """Reject files that an interrupted migration has begun to change, and warn of other interrupted ones.
 
     Raises:
@@ -372,12 +374,14 @@ def _forget(
     return build_forget_result(session, session.run(act(selector, force=options.force)), dry_run=options.dry_run)
 
 
-def _select_migrations(session: Session, options: Options, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
+def _select_migrations(
+    session: Session, options: Options, journals: Sequence[Journal[FileRecord]]
+) -> MigrationSelector:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
     folder = None if options.files or options.run else runs.get_real_cwd()
     selector = locate_runs(MigrationSelector(options.run, options.files, folder, options.service), journals)
-    if options.verb is MigrateVerb.FORGET:
-        selector = selector._replace(around=frozenset())
+    if options.verb is MigrateAction.FORGET:
+        selector = selector._replace(project_runs=frozenset())
     if folder is None or selector.select(journals) or not session.at_terminal or options.json:
         return selector
     others = selector._replace(folder=None).select(journals)

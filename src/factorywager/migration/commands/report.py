@@ -29,7 +29,7 @@ from .starts import StartAdvice
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from ..plan import MigrationPlan, MigrationStep
     from ..selection import SkippedValue
@@ -90,7 +90,7 @@ class MigrateReport:
                 output.note(f"Skipped {list_names(skipped)}: {reason}.")
         for note in self._describe_skipped():
             output.note(note)
-        if not self._choice.answered:
+        if not self._choice.is_confirmed:
             warn_of_readers(output, plan.references, self._treatment)
 
     def result(self, failure: BaseException | None = None) -> Result[Any]:
@@ -121,19 +121,23 @@ class MigrateReport:
         """Notes on likely secrets that stay, and on other values that stay, with the reasons."""
         choice = self._choice
         secrets = list(dict.fromkeys(skipped.found.key for skipped in self._left if _is_selectable(skipped)))
-        if secrets and choice.limited:
+        if secrets and choice.is_explicit:
             advice = " Use --secrets to migrate every detected secret." if self._given is None else ""
             phrases = ("looks like a secret but was", "look like secrets but were")
             yield f"{_format_names_with(secrets, *phrases)} not selected.{advice}"
         keys_by_reason: dict[str, list[str]] = {}
         migrated = {skipped.found.key for skipped in choice.chosen}  # `warn` has reported these
         for skipped in self._left:
-            if skipped.why in _UNREMARKABLE or (skipped.why == OTHERS_STAY and skipped.found.key in migrated):
+            if skipped.skip_reason in _UNREMARKABLE or (
+                skipped.skip_reason == OTHERS_STAY and skipped.found.key in migrated
+            ):
                 continue
-            if not choice.limited or (skipped.fixed and skipped.reason) or skipped.found.key in choice.named:
-                keys_by_reason.setdefault(skipped.why, []).append(skipped.found.key)
-        plain = list(dict.fromkeys(skipped.found.key for skipped in self._left if skipped.why == "configuration"))
-        if plain and not (choice.limited or choice.answered):
+            if not choice.is_explicit or (skipped.must_stay and skipped.reason) or skipped.found.key in choice.named:
+                keys_by_reason.setdefault(skipped.skip_reason, []).append(skipped.found.key)
+        plain = list(
+            dict.fromkeys(skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration")
+        )
+        if plain and not (choice.is_explicit or choice.is_confirmed):
             yield f"Skipped {list_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
         for reason, keys in keys_by_reason.items():
             yield f"Skipped {list_names(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
@@ -141,19 +145,21 @@ class MigrateReport:
     def _describe_no_migration(self) -> str:
         if self._find_exit_status():
             return "Nothing was migrated."
-        if self._choice.references and not any(skipped.reason or skipped.why == OTHERS_STAY for skipped in self._left):
+        if self._choice.references and not any(
+            skipped.reason or skipped.skip_reason == OTHERS_STAY for skipped in self._left
+        ):
             return "Nothing to migrate: every secret is already a reference."
         return "Nothing to migrate."
 
     def _find_exit_status(self) -> int:
         """`EXIT_FOUND` if a secret stays that the user did not leave out, or a variable stays that the user named."""
         choice = self._choice
-        if any(skipped.fixed and skipped.found.key in choice.named for skipped in self._left):
+        if any(skipped.must_stay and skipped.found.key in choice.named for skipped in self._left):
             return EXIT_FOUND
-        if choice.limited:
+        if choice.is_explicit:
             return 0
-        stays = (skipped for skipped in self._left if skipped.reason and skipped.why != "--except")
-        return EXIT_FOUND if any(skipped.fixed or not choice.answered for skipped in stays) else 0
+        stays = (skipped for skipped in self._left if skipped.reason and skipped.skip_reason != "--except")
+        return EXIT_FOUND if any(skipped.must_stay or not choice.is_confirmed for skipped in stays) else 0
 
     def _list_final_notes(self) -> Iterator[str]:
         """Notes on the new state of the files, on the programs that read them, and on undoing."""
@@ -235,7 +241,7 @@ class MigrateReport:
             for source in self._sources
             if source.format is not None and source.format.name == "dotenv" and source.path in self.progress.changed
         ]
-        return [StartAdvice.of(self._session, source, plan) for source in changed if plan is not None]
+        return [StartAdvice.for_file(self._session, source, plan) for source in changed if plan is not None]
 
     def _advise_on_references(self) -> str:
         """The command that follows the references in the files, as a sentence."""
@@ -252,7 +258,7 @@ class MigrateReport:
         first = self._start_advice[0]
         return first.command() if first.has_project else f"Run `fw project init` first. {first.command()}"
 
-    def _format_undo_command(self, journal: Journal[FileNote]) -> str:
+    def _format_undo_command(self, journal: Journal[FileRecord]) -> str:
         """The command that undoes a migration from the current folder."""
         is_here = belongs_to_folder(journal, get_real_cwd())
         words = ["fw import --undo" if self._session.command == "import" and is_here else "fw secret migrate --undo"]
@@ -290,7 +296,7 @@ class MigrateReport:
                     "variable": skipped.found.key,
                     "line": skipped.found.line,
                     "looks_like": skipped.reason,
-                    "why": skipped.why,
+                    "why": skipped.skip_reason,
                 }
                 for skipped in self._left
             ],
@@ -308,12 +314,12 @@ class MigrateReport:
             columns["LOOKS LIKE"] = [_describe_step_kind(step) for step in steps]
             columns["FINGERPRINT"] = [step.fingerprint[:SHOWN_DIGITS] for step in steps]
         columns["OUTCOME"] = [find_outcome(self.progress, step, dry_run=self._dry_run) for step in steps]
-        return Table(list(columns), list(zip(*columns.values(), strict=True)), spare=("FINGERPRINT",))
+        return Table(list(columns), list(zip(*columns.values(), strict=True)), droppable=("FINGERPRINT",))
 
 
 def _is_selectable(skipped: SkippedValue) -> bool:
     """Whether this looks like a secret that an option would take."""
-    return skipped.reason is not None and not skipped.fixed and skipped.why != "--except"
+    return skipped.reason is not None and not skipped.must_stay and skipped.skip_reason != "--except"
 
 
 def _describe_step_kind(step: MigrationStep) -> str:

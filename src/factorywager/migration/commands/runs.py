@@ -17,7 +17,7 @@ from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from ..undo_entries import UndoneItem
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 _STATES: Final = {Stage.DONE: "done", Stage.ACTING: "interrupted", Stage.UNDOING: "undoing interrupted"}
 
 
-def format_short_id(journal: Journal[FileNote]) -> str:
+def format_short_id(journal: Journal[FileRecord]) -> str:
     """The id as people type it."""
     return journal.identity[-8:]
 
 
-def build_list_result(session: Session, journals: Sequence[Journal[FileNote]]) -> Result[Any]:
+def build_list_result(session: Session, journals: Sequence[Journal[FileRecord]]) -> Result[Any]:
     """The report of `--list`."""
     found = [_describe_run(journal) for journal in journals]
     document = {"store": session.store, "migrations": found}
@@ -41,20 +41,20 @@ def build_list_result(session: Session, journals: Sequence[Journal[FileNote]]) -
     )
 
 
-def locate_runs(selector: MigrationSelector, journals: Sequence[Journal[FileNote]]) -> MigrationSelector:
+def locate_runs(selector: MigrationSelector, journals: Sequence[Journal[FileRecord]]) -> MigrationSelector:
     """The same selection, which also finds the migrations of the project around this folder, wherever it was then."""
     if not journals:
         return selector
     checkout = find_checkout(get_real_cwd())
     selector = selector._replace(moves=find_moves(journals, checkout))
     return selector._replace(
-        around=frozenset(
+        project_runs=frozenset(
             journal.identity for journal in select_own(selector.locate(journals), checkout, get_real_cwd())
         )
     )
 
 
-def ask_for_migration(session: Session, journals: Sequence[Journal[FileNote]]) -> str:
+def ask_for_migration(session: Session, journals: Sequence[Journal[FileRecord]]) -> str:
     """Show these migrations, and ask for an id.
 
     Raises:
@@ -71,7 +71,7 @@ def ask_for_migration(session: Session, journals: Sequence[Journal[FileNote]]) -
 
 
 def build_undo_result(
-    session: Session, journal: Journal[FileNote], undone: Sequence[UndoneItem], *, resumed: bool, dry_run: bool
+    session: Session, journal: Journal[FileRecord], undone: Sequence[UndoneItem], *, resumed: bool, dry_run: bool
 ) -> Result[Any]:
     """Build the report of `--undo` or `--resume`, or of their dry run."""
     outcome = "resumed" if resumed else "undone"
@@ -111,7 +111,7 @@ def _explain_kept(item: UndoneItem) -> str:
     return f"Kept {item.name}: its value changed after the migration, and the file has the old value."
 
 
-def build_forget_result(session: Session, journals: Sequence[Journal[FileNote]], *, dry_run: bool) -> Result[Any]:
+def build_forget_result(session: Session, journals: Sequence[Journal[FileRecord]], *, dry_run: bool) -> Result[Any]:
     """Build the report of `--forget`, or of its dry run."""
     count = len(journals)
     document = {
@@ -130,7 +130,7 @@ def build_forget_result(session: Session, journals: Sequence[Journal[FileNote]],
     )
 
 
-def describe_interrupted(journal: Journal[FileNote]) -> str:
+def describe_interrupted(journal: Journal[FileRecord]) -> str:
     """A warning about a migration that was interrupted, and about the drafts it left."""
     files = ", ".join(file.path or file.title for file in journal.items)
     drafts = list_remaining_drafts(journal)
@@ -141,7 +141,7 @@ def describe_interrupted(journal: Journal[FileNote]) -> str:
     )
 
 
-def _build_table(journals: Sequence[Journal[FileNote]]) -> Table:
+def _build_table(journals: Sequence[Journal[FileRecord]]) -> Table:
     rows = []
     for journal in journals:
         files = ", ".join(file.path or file.title for file in journal.items)
@@ -160,7 +160,7 @@ def _build_table(journals: Sequence[Journal[FileNote]]) -> Table:
     return Table(("ID", "WHEN", "FILES", "SERVICE", "SECRETS", "STATE"), rows)
 
 
-def _describe_run(journal: Journal[FileNote]) -> MigrationRun:
+def _describe_run(journal: Journal[FileRecord]) -> MigrationRun:
     run = {
         "run": journal.identity,
         "begun": format_iso_seconds(journal.begun),
@@ -175,5 +175,5 @@ def _describe_run(journal: Journal[FileNote]) -> MigrationRun:
     return cast("MigrationRun", run)
 
 
-def _list_entry_names(journal: Journal[FileNote]) -> list[str]:
+def _list_entry_names(journal: Journal[FileRecord]) -> list[str]:
     return list(dict.fromkeys(entry.name for file in journal.items for entry in file.entries))

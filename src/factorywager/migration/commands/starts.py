@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ...cli.session import Session
     from ...project.value_files import ValueFile
     from ..plan import MigrationPlan
-    from .documents import StartToChange
+    from .documents import StartCommandEdit
 
 _WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
 _USUAL: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")  # the files that programs read by default
@@ -38,7 +38,7 @@ class StartAdvice(NamedTuple):
         edits: the lines to change in tools that `run` cannot reach.
         undeclared: variables that the manifest does not declare, so that `run` does not give them; ``None`` if there is
             no project.
-        alone: the file, if its programs read nothing else while it is there.
+        exclusive_file: the file, if its programs read nothing else while it is there.
     """
 
     folder: str
@@ -46,10 +46,10 @@ class StartAdvice(NamedTuple):
     start: str | None
     edits: Sequence[SuggestedEdit]
     undeclared: Sequence[str] | None
-    alone: str | None = None
+    exclusive_file: str | None = None
 
     @classmethod
-    def of(cls, session: Session, source: ValueFile, plan: MigrationPlan) -> StartAdvice:
+    def for_file(cls, session: Session, source: ValueFile, plan: MigrationPlan) -> StartAdvice:
         """The advice for a `.env` file that was changed."""
         path = os.path.abspath(source.given or "")  # the path that programs use: it may be a link
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
@@ -83,10 +83,11 @@ class StartAdvice(NamedTuple):
 
     def notes(self) -> Iterator[str]:
         """The lines to change in tools that `run` cannot reach."""
-        if self.alone:
-            other = self.alone.replace(_WRANGLER_FILE, ".env")
+        if self.exclusive_file:
+            other = self.exclusive_file.replace(_WRANGLER_FILE, ".env")
             yield (
-                f"Move the remaining settings from {self.alone} to {other}, then delete {self.alone}: `wrangler dev` "
+                f"Move the remaining settings from {self.exclusive_file} to {other}, then delete "
+                f"{self.exclusive_file}: `wrangler dev` "
                 f"ignores other sources while that file exists."
             )
         lines = self.edits
@@ -102,7 +103,7 @@ class StartAdvice(NamedTuple):
             names = ", ".join(self.undeclared)
             yield f"Not declared in factorywager.toml: {names}. Run `fw project add {self.undeclared[0]}`."
 
-    def document(self) -> list[StartToChange]:
+    def document(self) -> list[StartCommandEdit]:
         return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]
 
 

@@ -34,7 +34,7 @@ from .undo_report import UndoReport
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from ..importing.readers import RepositorySurvey
     from .documents import UndoneImport
@@ -80,7 +80,7 @@ def _undo(
     own_journals = select_own(journals, checkout, start)
     chosen = _choose_journals(options, journals, own_journals, start)
     if not chosen:
-        marked = [file for file in _read_files(checkout, options.files, {}) if file.marks]
+        marked = [file for file in _read_files(checkout, options.files, {}) if file.stand_ins]
         if not (marked and options.all):
             chosen = [_ask_or_fail(session, options, journals, marked)]
     report = UndoReport(session, chosen, dry_run=options.dry_run)
@@ -100,7 +100,7 @@ def _undo(
     updated = [_select_marks(file, changed) for file in current_files if not (file.statements or options.force)]
     wanted = [*named, *updated] if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
-    session.run(values.follow(wanted))
+    session.run(values.follow_references(wanted))
     report.add_commented(current_files, dry_run_state.files)
     writes = _plan_writes(
         session, named, before | {file.path: file for file in updated}, values, dry_run_state, changed
@@ -116,7 +116,7 @@ def _undo(
     report.add_unlisted(_find_unlisted(session, checkout, chosen, files, dry_run_state))
     for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
         report.add_unlisted(refs, store)
-    report.manifests = [folder for folder in checkout.own if checkout.projects.get(folder) is not None]
+    report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
     writes = [write for write in writes if write.after != write.file.raw or write.written]
     for write in writes:
         write.check_writable()
@@ -158,8 +158,11 @@ def _read_files(
 
 
 def _choose_journals(
-    options: UndoOptions, journals: Sequence[Journal[FileNote]], own_journals: Sequence[Journal[FileNote]], start: str
-) -> list[Journal[FileNote]]:
+    options: UndoOptions,
+    journals: Sequence[Journal[FileRecord]],
+    own_journals: Sequence[Journal[FileRecord]],
+    start: str,
+) -> list[Journal[FileRecord]]:
     """The migrations to undo, the latest first."""
     if options.files:
         paths = {os.path.realpath(file) for file in options.files}
@@ -184,15 +187,15 @@ def _choose_journals(
 
 
 def _ask_or_fail(
-    session: Session, options: UndoOptions, journals: Sequence[Journal[FileNote]], marked: Sequence[FileWithStandIns]
-) -> Journal[FileNote]:
+    session: Session, options: UndoOptions, journals: Sequence[Journal[FileRecord]], marked: Sequence[FileWithStandIns]
+) -> Journal[FileRecord]:
     """The migration of another folder that the user picks at a terminal, as this one has none.
 
     Raises:
         NotFoundError: none was picked.
     """
     if marked:
-        services = {place.ref.service for file in marked for mark in file.marks for place in mark.places}
+        services = {place.ref.service for file in marked for mark in file.stand_ins for place in mark.places}
         others = [
             path
             for journal in journals
@@ -234,7 +237,7 @@ def _plan_writes(
         for store in (None, session.store)
         if value
     }
-    referred, writes = values.referred | restored, []
+    referred, writes = values.reference_values | restored, []
 
     @cache
     def survey(top: str) -> RepositorySurvey:
@@ -251,31 +254,35 @@ def _plan_writes(
     for file in files:
         delivered, old = values.delivered.get(file.path, {}), before.get(file.path)
         if not file.statements:
-            if file.marks or (old and old.marks and not old.statements):
+            if file.stand_ins or (old and old.stand_ins and not old.statements):
                 plan = plan_mcp_write_back if is_mcp_file(file.path) else plan_config_write_back
                 writes.append(plan(file, old, referred))
         else:
-            loaders = find_loaders(file) if file.marks or delivered else []
+            loaders = find_loaders(file) if file.stand_ins or delivered else []
             outdated = [] if old is None else mark_outdated(file, old, delivered, loaders, changed)
-            writes.append(plan_write_back(file._replace(marks=[*file.marks, *outdated]), delivered, referred, loaders))
+            writes.append(
+                plan_write_back(file._replace(stand_ins=[*file.stand_ins, *outdated]), delivered, referred, loaders)
+            )
     return writes
 
 
-def _distrust_marks(file: FileWithStandIns, journals: Sequence[Journal[FileNote]]) -> FileWithStandIns:
+def _distrust_marks(file: FileWithStandIns, journals: Sequence[Journal[FileRecord]]) -> FileWithStandIns:
     """The same file, but `run` is not asked for the entries of an interrupted import: they may be another line's."""
     files = (each for journal in journals if journal.unfinished for each in journal.items)
     refs = {Ref(each.service, note.name) for each in files for note in each.entries}
     marks = [
         mark._replace(is_declared=False) if any(place.ref in refs for place in mark.places) else mark
-        for mark in file.marks
+        for mark in file.stand_ins
     ]
-    return file._replace(marks=marks)
+    return file._replace(stand_ins=marks)
 
 
 def _select_marks(file: FileWithStandIns, refs: Container[Ref]) -> FileWithStandIns:
     """The file with only the marks of these entries, which its own import has stored."""
     return file._replace(
-        marks=[mark._replace(is_foreign=False) for mark in file.marks if mark.places and mark.places[0].ref in refs]
+        stand_ins=[
+            mark._replace(is_foreign=False) for mark in file.stand_ins if mark.places and mark.places[0].ref in refs
+        ]
     )
 
 
@@ -283,9 +290,9 @@ def _limit_marks(file: FileWithStandIns, service: str | None) -> FileWithStandIn
     """The file with only the marks of a service, if the user has named one."""
     if service is None:
         return file
-    marks = [mark for mark in file.marks if any(place.ref.service == service for place in mark.places)]
+    marks = [mark for mark in file.stand_ins if any(place.ref.service == service for place in mark.places)]
     return file._replace(
-        marks=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
+        stand_ins=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
     )
 
 
@@ -295,7 +302,7 @@ def _find_unlisted_elsewhere(
     """By store, the entries in the team file and in remote sources for which no file has a line."""
     lines = {statement.line.name for file in files for statement in file.statements if statement.line}
     found: dict[str, list[Ref]] = {}
-    for project in filter(None, map(checkout.projects.get, checkout.own)):
+    for project in filter(None, map(checkout.projects.get, checkout.own_folders)):
         with closing(open_resolver(session.operations, project)) as resolver:
             names = project.manifest.declarations.keys() - lines
             for place in session.run(take_inventory(resolver, names, everywhere=False)).places:
@@ -307,13 +314,13 @@ def _find_unlisted_elsewhere(
 def _find_unlisted(
     session: Session,
     checkout: Checkout,
-    undone: Sequence[Journal[FileNote]],
+    undone: Sequence[Journal[FileRecord]],
     files: Sequence[FileWithStandIns],
     dry_run_state: DryRunState,
 ) -> list[Ref]:
     """The project's entries for which no file has a line: nothing can put them back, so the store has the only copy."""
-    manifests = [one.manifest for folder in checkout.own if (one := checkout.projects.get(folder)) is not None]
-    listed = {place.ref for file in files for mark in file.marks for place in mark.places}
+    manifests = [one.manifest for folder in checkout.own_folders if (one := checkout.projects.get(folder)) is not None]
+    listed = {place.ref for file in files for mark in file.stand_ins for place in mark.places}
     listed |= {Ref(file.service, each.name) for one in undone for file in one.items for each in file.entries}
     assigned = {one.line.name for file in files for one in file.statements if one.line and one.has_value}
     entries = {entry_name(name) for name in assigned} | assigned

@@ -18,7 +18,7 @@ from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from ..undo_entries import UndoneItem
     from ..write_back import FileWithStandIns, StoredEntry, WriteBack
@@ -37,8 +37,8 @@ class UndoReport:
         manifests: the folders that had a manifest before.
     """
 
-    def __init__(self, session: Session, chosen: Sequence[Journal[FileNote]], *, dry_run: bool) -> None:
-        self.undone: list[tuple[Journal[FileNote], Sequence[UndoneItem]]] = []
+    def __init__(self, session: Session, chosen: Sequence[Journal[FileRecord]], *, dry_run: bool) -> None:
+        self.undone: list[tuple[Journal[FileRecord], Sequence[UndoneItem]]] = []
         self.writes: list[WriteBack] = []
         self.manifests: Sequence[str] = ()
         self._session = session
@@ -52,7 +52,7 @@ class UndoReport:
         self._stores: dict[Ref, str] = {}
         self._earlier = 0
 
-    def add_undone(self, journal: Journal[FileNote], items: Sequence[UndoneItem]) -> None:
+    def add_undone(self, journal: Journal[FileRecord], items: Sequence[UndoneItem]) -> None:
         self.undone.append((journal, items))
 
     def list_changed(self) -> dict[Ref, str]:
@@ -77,7 +77,7 @@ class UndoReport:
     def add_outdated(self, writes: Sequence[WriteBack]) -> None:
         """Note the restored lines that ``--all`` would change with these writes."""
         for write in writes:
-            restored = [mark for mark in write.file.marks if mark.is_declared and mark.variable in write.written]
+            restored = [mark for mark in write.file.stand_ins if mark.is_declared and mark.variable in write.written]
             self._outdated += [mark.variable for mark in restored if write.file.statements[mark.number].has_value]
 
     def add_remaining(
@@ -86,7 +86,7 @@ class UndoReport:
         writes: Sequence[WriteBack],
         removed: Container[Ref],
         absent: Container[StoredEntry],
-        earlier: Sequence[Journal[FileNote]],
+        earlier: Sequence[Journal[FileRecord]],
     ) -> None:
         """Note the lines that still stand for stored values after these writes, and the imports that stay."""
         self._earlier = _count_imports(earlier)
@@ -94,7 +94,7 @@ class UndoReport:
         for file in {each.path: each for each in (*files, *(write.file for write in writes))}.values():
             write, path = planned.get(file.path), os.path.relpath(file.path)
             written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
-            for name, mark in {mark.variable: mark for mark in file.marks}.items():
+            for name, mark in {mark.variable: mark for mark in file.stand_ins}.items():
                 service = mark.places[0].ref.service if mark.places else None
                 self._service = self._service or service
                 if name in written and name not in problems:
@@ -189,10 +189,10 @@ class UndoReport:
             paths = _join([os.path.relpath(write.file.path) for write in self.writes if write.written])
             wrote = self._choose_tense("Wrote", "Would write")
             yield f"{wrote} {format_count(written, 'secret')} back into {paths}. The store keeps its copy."
-        for write in (each for each in self.writes if each.unsourceable):
+        for write in (each for each in self.writes if each.shell_unsafe):
             yield (
                 f"Do not load {os.path.relpath(write.file.path)} with `source`: a shell would misread "
-                f"{_join(write.unsourceable)}, and no quoting suits both it and your dotenv loader."
+                f"{_join(write.shell_unsafe)}, and no quoting suits both it and your dotenv loader."
             )
         for file, names in self._commented.items():
             yield (
@@ -222,7 +222,7 @@ class UndoReport:
                 f"{self._choose_tense('got', 'would get')} the OLD "
                 "value. The new value is still in the team file or the manifest's other source."
             )
-        marks = (mark for write in self.writes for mark in write.file.marks if mark.variable in write.written)
+        marks = (mark for write in self.writes for mark in write.file.stand_ins if mark.variable in write.written)
         updated = {place.ref for mark in marks for place in mark.places}
         by_service: dict[str, list[Ref]] = {}
         for ref in (each for each in changed if each not in updated):
@@ -287,7 +287,7 @@ class UndoReport:
         return f"fw get {quote_argument(entries[0])} --service {quote_argument(service)}{option}"
 
 
-def _count_imports(journals: Iterable[Journal[FileNote]]) -> int:
+def _count_imports(journals: Iterable[Journal[FileRecord]]) -> int:
     return len({journal.items[0].batch or journal.identity for journal in journals})
 
 

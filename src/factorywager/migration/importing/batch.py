@@ -20,7 +20,7 @@ from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector
 from ..selection import ChosenValue
 from ..transaction import MigrationProgress
-from .finding import find_top, may_be_loaded, may_include
+from .finding import find_repository_root, may_be_loaded, may_include
 from .manifests import draft_manifest
 from .planning import FolderPlan, ImportContext, plan_folder
 from .verifying import check_contents, check_delivery
@@ -75,7 +75,7 @@ def plan_batch(
     drafts = {root.folder: draft_manifest(root, root_plan, members=members) if root_plan or members else None}
     for plan in active:
         if plan.target is not root:
-            is_member = plan.target.folder in members and find_top(root.folder) is None
+            is_member = plan.target.folder in members and find_repository_root(root.folder) is None
             drafts[plan.target.folder] = draft_manifest(plan.target, plan, is_member=is_member)
     manifests = {folder: change for folder, change in drafts.items() if change is not None}
     return ImportBatch(root, plans, manifests, _make_jobs(context, root, active, manifests, shared))
@@ -119,11 +119,11 @@ def _make_jobs(
                     [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
                     FileTreatment.REPLACE,
                     provider=context.provider,
-                    beside=side_files,
-                    advice=options_hint
+                    manifest_changes=side_files,
+                    conflict_hint=options_hint
                     if target.file is not None
                     else f"use a separate service for this project (service=NAME), {options_hint}",
-                    edit=PrecomputedEdit(batch, contents, plan.replaces, frozenset(relinked)),
+                    edit=PrecomputedEdit(batch, contents, plan.replaceable_entries, frozenset(relinked)),
                 )
             )
     return jobs

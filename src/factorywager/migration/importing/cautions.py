@@ -155,9 +155,12 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
     if file.committed is not None:
         is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
         suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
-        yield f"{file.shown} is tracked by git: once you commit this change, your teammates will need fw too{suffix}"
+        yield (
+            f"{file.display_path} is tracked by git: once you commit this change, your teammates will need fw "
+            f"too{suffix}"
+        )
     if file.mode is not None and not all(move.is_reference for move in moves):
-        yield f"to use the secrets from {file.shown}, start your app with `fw run --profile {file.mode}`"
+        yield f"to use the secrets from {file.display_path}, start your app with `fw run --profile {file.mode}`"
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
         if disputed := [name for name, remark in remarks if re.search("Node|Bun|docker compose", remark)]:
@@ -186,7 +189,10 @@ def _check_modes(
         if any(each.name not in _LAYERING and not each.file_only for each in loaders):
             found.append(os.path.relpath(path))
     if found:
-        yield f"commands that load {' or '.join(found)} instead of {file.shown} will now also get {join_names(plain)}"
+        yield (
+            f"commands that load {' or '.join(found)} instead of {file.display_path} will now also get "
+            f"{join_names(plain)}"
+        )
 
 
 def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:

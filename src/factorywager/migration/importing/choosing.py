@@ -24,20 +24,20 @@ if TYPE_CHECKING:
     from ...project.dotenv.lines import DotenvLine
     from .targets import ImportTarget
 
-COMMITTED: Final = "a committed default"  # `ImportCandidate.why` of one
+COMMITTED: Final = "a committed default"  # `ImportCandidate.skip_reason` of one
 
 
 class ImportSelection(NamedTuple):
     """Which variables the user wants to import.
 
     Attributes:
-        every: take settings too.
+        include_all: take settings too.
         only: just these variables; ``None`` for no such limit.
         without: these stay.
         committed: take lines that git's last commit has too.
     """
 
-    every: bool = False
+    include_all: bool = False
     only: Collection[str] | None = None
     without: Collection[str] = ()
     committed: bool = True
@@ -49,8 +49,8 @@ class ImportCandidate(NamedTuple):
     Attributes:
         found: with the value that the loaders read, if that is known.
         reason: why it looks like a secret; ``None`` if it does not.
-        why: why it stays unless the user asks for it, for ``--json``.
-        is_fixed: whether it stays even then.
+        skip_reason: why it stays unless the user asks for it, for ``--json``.
+        must_stay: whether it stays even then.
         is_wanted: whether it is to move.
         is_committed: whether git's last commit has the same line.
     """
@@ -59,8 +59,8 @@ class ImportCandidate(NamedTuple):
     found: FoundValue
     reading: LineReading
     reason: str | None
-    why: str
-    is_fixed: bool
+    skip_reason: str
+    must_stay: bool
     is_wanted: bool = False
     is_committed: bool = False
 
@@ -94,7 +94,7 @@ def list_candidates(
         is_default = each.is_committed and (
             (each.reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
         )
-        candidate = each._replace(why=COMMITTED, is_fixed=True) if is_default else each
+        candidate = each._replace(skip_reason=COMMITTED, must_stay=True) if is_default else each
         candidates.append(candidate._replace(is_wanted=_is_wanted(candidate, selection)))
     return candidates
 
@@ -132,46 +132,48 @@ def classify_files(
 
 def _judge_encrypted(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
     suspicion = classify_value(file.source, found).suspicion
-    return ImportCandidate(file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, is_fixed=True)
+    return ImportCandidate(
+        file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, must_stay=True
+    )
 
 
 def _judge_op(file: ImportFile, found: FoundValue, op_value: OpValue) -> ImportCandidate:
     """Whatever its loaders make of the line, ``op run`` has set the variable before them."""
     reading = LineReading(found.value, op_value.value)
     if op_value.value is None:
-        return ImportCandidate(file, found, reading, OP_REASON, op_value.problem or OP_UNRESOLVED, is_fixed=True)
+        return ImportCandidate(file, found, reading, OP_REASON, op_value.problem or OP_UNRESOLVED, must_stay=True)
     found = found._replace(value=op_value.value, origin=None, remarks=())
-    return ImportCandidate(file, found, reading, OP_REASON, "not taken", is_fixed=False)
+    return ImportCandidate(file, found, reading, OP_REASON, "not taken", must_stay=False)
 
 
 def _judge(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
     from ...project.needs.declaration_drafts import is_declarable
 
     if reading.written.startswith("#") and " " in reading.written:
-        return ImportCandidate(file, found, reading, None, "empty", is_fixed=True)  # NAME=#a comment, for most loaders
+        return ImportCandidate(file, found, reading, None, "empty", must_stay=True)  # NAME=#a comment, for most loaders
     if reading.parts and not has_own_secret(reading.written):
         judgement = classify_value(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
         has_default = found.origin is not None and ":-" in reading.written and judgement.suspicion is not None
         reason = judgement.suspicion.reason if has_default and judgement.suspicion else None
         return ImportCandidate(
-            file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", is_fixed=True
+            file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", must_stay=True
         )
     if reading.value is not None or reading.parts:
         found = found._replace(value=found.value if reading.value is None else reading.value, origin=None)
     judgement = classify_value(file.source, found)
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
     if reading.parts and reading.value is None:
-        return ImportCandidate(file, found, reading, reason or "a secret in it", "not taken", is_fixed=False)
+        return ImportCandidate(file, found, reading, reason or "a secret in it", "not taken", must_stay=False)
     if not is_declarable(found.key):
         return ImportCandidate(
-            file, found, reading, reason, "its name is not valid in factorywager.toml", is_fixed=True
+            file, found, reading, reason, "its name is not valid in factorywager.toml", must_stay=True
         )
     if is_reference(found.value):
         return ImportCandidate(
-            file, found, reading._replace(value=found.value), "a reference", "not taken", is_fixed=False
+            file, found, reading._replace(value=found.value), "a reference", "not taken", must_stay=False
         )
     return ImportCandidate(
-        file, found, reading, reason, judgement.why_not or "not taken", judgement.stays or not found.value
+        file, found, reading, reason, judgement.why_not or "not taken", judgement.must_stay or not found.value
     )
 
 
@@ -179,10 +181,10 @@ def _apply_declaration(
     candidate: ImportCandidate, target: ImportTarget, layout: DotenvLayout, line: DotenvLine | None
 ) -> ImportCandidate:
     """A declared secret is one whatever it looks like, unless its line is still the sample of the example file."""
-    if candidate.name not in target.table.variables or candidate.is_fixed or line is None:
+    if candidate.name not in target.table.variables or candidate.must_stay or line is None:
         return candidate
     if is_sample(layout, line):
-        return candidate._replace(reason=None, why=PLACEHOLDER)
+        return candidate._replace(reason=None, skip_reason=PLACEHOLDER)
     return candidate._replace(
         reason=candidate.reason or ("declared" if target.declarations[candidate.name].secret else None)
     )
@@ -193,7 +195,7 @@ def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[Import
     secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.reason]
     plain: dict[int, list[FoundValue]] = {}
     for each in candidates:
-        if each.reason is None and not each.is_fixed and each.why != PLACEHOLDER:
+        if each.reason is None and not each.must_stay and each.skip_reason != PLACEHOLDER:
             plain.setdefault(id(each.file), []).append(each.found)
     files = {id(each.file): each.file for each in candidates}
     sources = [files[key].source._replace(found=values, raw=b"") for key, values in plain.items()]
@@ -202,8 +204,8 @@ def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[Import
 
 
 def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
-    if candidate.is_fixed or not candidate.file.takes or candidate.name in selection.without:
+    if candidate.must_stay or not candidate.file.is_selected or candidate.name in selection.without:
         return False
     if selection.only is not None:
         return candidate.name in selection.only
-    return selection.every or candidate.reason is not None
+    return selection.include_all or candidate.reason is not None

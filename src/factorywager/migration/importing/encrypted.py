@@ -45,13 +45,13 @@ class SkippedVariable(NamedTuple):
     """A variable that is not imported.
 
     Attributes:
-        is_stuck: whether the user wanted it.
+        is_blocked: whether the user wanted it.
     """
 
     source: ValueFile
     found: FoundValue
-    why: str
-    is_stuck: bool
+    skip_reason: str
+    is_blocked: bool
 
 
 class EncryptedPlan(NamedTuple):
@@ -140,7 +140,12 @@ def plan_encrypted(
     for mode, values in chosen.items():
         job_side_files = () if jobs else side_files
         jobs[mode] = MigrationJob(
-            target.name_service(mode), values, FileTreatment.REPLACE, beside=job_side_files, advice=advice, edit=edit
+            target.name_service(mode),
+            values,
+            FileTreatment.REPLACE,
+            manifest_changes=job_side_files,
+            conflict_hint=advice,
+            edit=edit,
         )
     return EncryptedPlan(target, jobs, skipped, manifest)
 

@@ -33,7 +33,7 @@ _NON_APP_FOLDERS: Final = frozenset(
 _MAX_FILES_IN_HINT: Final = 5  # files in a hint
 
 
-def find_top(folder: str) -> str | None:
+def find_repository_root(folder: str) -> str | None:
     """The root of a folder's repository.  One that is or surrounds the folder's home directory does not count."""
     top, home = find_worktree_root(folder), os.path.realpath(user_home() or os.sep)
     if top is None or is_home(top):
@@ -52,7 +52,7 @@ def may_include(root: str, folder: str) -> bool:
 def locate_file(filename: str) -> str:
     """The absolute path under which a file's loaders know it: a link to another dotenv file stands for that one."""
     path = os.path.join(os.path.realpath(os.path.dirname(filename) or os.curdir), os.path.basename(filename))
-    real, top = os.path.realpath(path), find_top(os.path.dirname(path))
+    real, top = os.path.realpath(path), find_repository_root(os.path.dirname(path))
     return real if top is not None and is_within(real, top) and is_dotenv_name(os.path.basename(real)) else path
 
 
@@ -69,7 +69,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
         path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)
     ]
     found = list(map(locate_file, root_files))
-    if not is_home(root) and (root_files or find_top(root) is not None or is_app(root)):
+    if not is_home(root) and (root_files or find_repository_root(root) is not None or is_app(root)):
         candidates = [path for path in survey.files if _is_candidate(path, root)]
         with_files = {os.path.dirname(path) for path in (*root_files, *candidates)}
         for path in candidates:
@@ -101,7 +101,7 @@ def find_owner(path: str, root: str) -> str:
     """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
     folder = os.path.dirname(path)
     if is_within(folder, root) and not may_include(root, folder):
-        root = find_top(folder) or folder
+        root = find_repository_root(folder) or folder
     while is_within(folder, root) and folder != root and not is_app(folder):
         folder = os.path.dirname(folder)
     return folder if is_within(folder, root) or is_app(folder) else root

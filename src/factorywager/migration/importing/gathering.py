@@ -12,7 +12,7 @@ from ...errors import FactoryWagerError
 from ...project import value_files
 from ...project.location import USUAL_DOTENV, is_within
 from ...system.git import read_committed_file
-from .finding import find_files, find_owner, find_top, is_app, locate_file, may_be_loaded, may_include
+from .finding import find_files, find_owner, find_repository_root, is_app, locate_file, may_be_loaded, may_include
 from .readers import RepositorySurvey
 from .reading import ImportFile
 from .targets import ImportTarget, ServiceDefaults, choose_manifest_folder, find_project, find_target
@@ -36,7 +36,7 @@ class ImportInput(NamedTuple):
     @property
     def files(self) -> list[ImportFile]:
         """The files whose secrets are to move."""
-        return [file for _, files in self.folders for file in files if file.takes]
+        return [file for _, files in self.folders for file in files if file.is_selected]
 
 
 def gather_input(
@@ -50,7 +50,7 @@ def gather_input(
     """
     base_folder = os.path.realpath(start)
     project = find_project(base_folder)
-    survey = RepositorySurvey(find_top(base_folder) or (base_folder if project is None else project.root))
+    survey = RepositorySurvey(find_repository_root(base_folder) or (base_folder if project is None else project.root))
     sources = {locate_file(source.given or ""): source for source in named}
     if not named:
         has_own = any(is_within(path, base_folder) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
@@ -108,7 +108,8 @@ def _find_root(base_folder: str, folders: Sequence[str]) -> str:
     is_below = any(may_include(base_folder, folder) for folder in folders)
     return (
         base_folder
-        if is_below and (base_folder in folders or is_app(base_folder) or find_top(base_folder) or len(folders) > 1)
+        if is_below
+        and (base_folder in folders or is_app(base_folder) or find_repository_root(base_folder) or len(folders) > 1)
         else first
     )
 

@@ -92,10 +92,10 @@ def plan_links(
         file = next((each for each in untracked if name in {*each.lines, *each.disabled}), untracked[0])
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
         if choice.form == "reference":
-            texts.setdefault(file.real, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
+            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
         elif os.path.exists(file.path) or any(name in each.lines for each in files):
             ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
-            texts.setdefault(file.real, {})[name] = format_reference(ref, None)
+            texts.setdefault(file.real_path, {})[name] = format_reference(ref, None)
     before = {path: _read_editable(path) for path in texts}
     return [
         (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))

@@ -71,7 +71,7 @@ def declare_variables(
 
 def _edit_manifest(target: ImportTarget, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
     file = target.file
-    text, table_path = (_begin_manifest(target), ()) if file is None else (file.text, file.below)
+    text, table_path = (_begin_manifest(target), ()) if file is None else (file.text, file.parent_tables)
     try:
         text = edit(text, table_path)
         if file is None and os.path.isfile(os.path.join(target.folder, TEAM_FILE)):

@@ -58,7 +58,7 @@ def _check_loaders(
         yield "docker --env-file reads only the file, and does not expand references"
     if is_part and "godotenv" in syntaxes:
         yield "another variable is built from it, and godotenv expands only values that are in the file"
-    if candidate.found.others and (is_part or "django-environ" in syntaxes):
+    if candidate.found.overridden_values and (is_part or "django-environ" in syntaxes):
         yield "it is set on more than one line; remove the duplicates"
     if "\0" in candidate.found.value:
         yield "it contains a NUL character"

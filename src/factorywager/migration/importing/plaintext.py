@@ -48,19 +48,21 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     imported.update(layout.locate(name) for name in USUAL_DOTENV)
     files = []
     for path in paths:
-        if (file := (yield from _read_file(path, takes=path in imported))) is not None:
+        if (file := (yield from _read_file(path, is_selected=path in imported))) is not None:
             files.append(file)
     candidates = classify_files(files, layout)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
     warnings = [
-        f"{file.shown} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
+        f"{file.display_path} has {join_names(names)} in plaintext; run `{_format_import(file, names)}`"
         for file, names in _group_names(secrets)
     ]
     for file in files:
-        strays = find_unparsed_secrets(file.source) if file.takes else []
+        strays = find_unparsed_secrets(file.source) if file.is_selected else []
         if lines := [str(each.line) for each in strays if not file.is_line_committed(each.line)]:
             where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
-            warnings.append(f"{file.shown} seems to have a secret in a comment or command ({where}); remove it by hand")
+            warnings.append(
+                f"{file.display_path} seems to have a secret in a comment or command ({where}); remove it by hand"
+            )
     # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
     rest = [each for each in candidates if each.reason or not _is_identifier(each)]
     return warnings + (yield from describe_leftovers(rest, layout))
@@ -93,13 +95,13 @@ def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout
     committed = [each for each in candidates if each.is_committed and _is_movable_secret(each, layout)]
     for file, names in _group_names(committed):
         yield (
-            f"{file.shown} is committed with {join_names(names)}; if that is not a public default, run "
+            f"{file.display_path} is committed with {join_names(names)}; if that is not a public default, run "
             f"`{_format_import(file, names)}` and rotate it"
         )
     for file, names in _group_names(each for each in candidates if _is_random_setting(each, layout)):
         subject = "has a long or random value" if len(names) == 1 else "have long or random values"
         yield (
-            f"{join_names(names)} in {file.shown} {subject}; to move a secret that was missed, run "
+            f"{join_names(names)} in {file.display_path} {subject}; to move a secret that was missed, run "
             f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_setting=True)}`"
         )
 
@@ -109,16 +111,16 @@ def _is_movable_secret(candidate: ImportCandidate, layout: DotenvLayout) -> bool
     if candidate.reason is None or is_reference(candidate.found.value) or _is_sample(candidate, layout):
         return False
     file, value = candidate.file, candidate.found.value
-    if candidate.is_committed and not file.takes:  # test keys are often random, so only an issuer's shape counts
+    if candidate.is_committed and not file.is_selected:  # test keys are often random, so only an issuer's shape counts
         suspicion = find_suspicion(candidate.name, value)
         if suspicion is None or suspicion.token is None:
             return False
-    is_pasted = file.takes and not candidate.is_committed and candidate.name not in layout.table.variables
+    is_pasted = file.is_selected and not candidate.is_committed and candidate.name not in layout.table.variables
     return is_pasted or candidate.looks_real
 
 
 def _is_random_setting(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
-    is_own = candidate.file.takes and not candidate.is_committed and candidate.why == CONFIGURATION
+    is_own = candidate.file.is_selected and not candidate.is_committed and candidate.skip_reason == CONFIGURATION
     if not is_own or candidate.reason is not None:
         return False
     return rate_randomness(candidate.found.value) is Appearance.RANDOM and not _is_sample(candidate, layout)
@@ -154,12 +156,12 @@ def _list_folders(layout: DotenvLayout) -> list[str]:
     return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
 
 
-def _read_file(path: str, *, takes: bool) -> Flow[ImportFile | None]:
+def _read_file(path: str, *, is_selected: bool) -> Flow[ImportFile | None]:
     with suppress(FactoryWagerError):
         if (source := (yield from _read_source(path, "dotenv"))) is not None:
             in_git = find_worktree_root(os.path.dirname(path)) is not None
             committed = (yield from read_committed_file(path, Deadline(_READ_TIMEOUT))) if in_git else None
-            return ImportFile(path, source, (), committed, takes)
+            return ImportFile(path, source, (), committed, is_selected)
     return None
 
 
@@ -182,4 +184,4 @@ def _group_names(candidates: Iterable[ImportCandidate]) -> list[tuple[ImportFile
 def _format_import(file: ImportFile, names: Sequence[str], *, is_setting: bool = False) -> str:
     """The command that moves these variables, and no committed default beside them."""
     only = [word for name in names for word in ("--only", name)] if is_setting or file.committed is not None else []
-    return f"fw import {join_arguments([file.shown, *only])}"
+    return f"fw import {join_arguments([file.display_path, *only])}"

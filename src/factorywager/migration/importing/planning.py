@@ -74,7 +74,7 @@ class FolderPlan(NamedTuple):
         left: the values that stay in their files, with the reasons.
         derived_variables: the variables that stay, and that are built from secrets.
         contents: the files' new bytes, by real path.
-        replaces: entries whose value goes to another entry, so that they may be overwritten.
+        replaceable_entries: entries whose value goes to another entry, so that they may be overwritten.
         cautions: the variables that will behave differently, by a clause that says how.
     """
 
@@ -85,7 +85,7 @@ class FolderPlan(NamedTuple):
     left: Sequence[ImportCandidate]
     derived_variables: Sequence[str]
     contents: Mapping[str, bytes]
-    replaces: frozenset[str]
+    replaceable_entries: frozenset[str]
     cautions: Mapping[str, Sequence[str]]
 
     def __repr__(self) -> str:
@@ -172,7 +172,7 @@ class _FolderPlanner:
                 )
                 if value is None:
                     self._left.append(
-                        candidate._replace(reason=None, why="a reference", is_fixed=True, is_wanted=False)
+                        candidate._replace(reason=None, skip_reason="a reference", must_stay=True, is_wanted=False)
                     )
                     continue
                 text = value.reveal()
@@ -185,7 +185,7 @@ class _FolderPlanner:
         if relinked := {move.found.key: move.text for move in moves if not move.is_new}:
             raw = replace_lines(raw, relinked)
         if raw != file.source.raw:
-            self._contents[indexed.real] = raw
+            self._contents[indexed.real_path] = raw
             self._layout = DotenvLayout(self._table, self._context.top, contents=self._contents)
 
     def finish(self) -> FolderPlan:
@@ -247,7 +247,7 @@ class _FolderPlanner:
             candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed
         )
         if stay_reason is None and not is_shadowed:
-            stay_reason = self._entries.claim(service, entry, found.value, file.shown)
+            stay_reason = self._entries.claim(service, entry, found.value, file.display_path)
         if stay_reason is None and not value:
             stay_reason = "it mixes a secret with other variables; move the secret to a separate variable"
         if stay_reason is None and value:
@@ -256,7 +256,7 @@ class _FolderPlanner:
                 choice = self._override_other_files(indexed, name, value, choice)
             stay_reason = choice.reason if choice.form == "value" else None
         if stay_reason is not None or not value:
-            self._left.append(candidate._replace(why=stay_reason or "", is_fixed=True))
+            self._left.append(candidate._replace(skip_reason=stay_reason or "", must_stay=True))
             return
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)
@@ -271,7 +271,7 @@ class _FolderPlanner:
         is_displaced = not line.is_shadowed and stronger is not None and stronger.found.value != found.value
         if is_displaced and found.value == UNREAD_VALUE and name in self._entries.protected:
             raise ConflictError(
-                f"{name} is protected, and {file.shown}.local sets it too; nothing was imported",
+                f"{name} is protected, and {file.display_path}.local sets it too; nothing was imported",
                 hint=f"store that value with `fw set {name}`, and remove it from the file",
             )
         is_displaced = is_displaced and found.value != UNREAD_VALUE
@@ -284,7 +284,7 @@ class _FolderPlanner:
             choice = self._choose_form(indexed, name, UNREAD_VALUE)
         if choice.form == "value":
             raise ConflictError(
-                f"`fw run` can no longer provide {name} from {file.shown} as before: {choice.reason}",
+                f"`fw run` can no longer provide {name} from {file.display_path} as before: {choice.reason}",
                 hint="remove the variable from the other file, add that file to `hides` under [dotenv] in "
                 "factorywager.toml, or put the secrets back with `fw import --undo --all`",
             )

@@ -30,14 +30,14 @@ class ImportFile(NamedTuple):
     Attributes:
         path: absolute, as its loaders name it.
         committed: the file as git's last commit has it; ``None`` if it is not there.
-        takes: whether its secrets move; other files of the project only have their earlier lines adjusted.
+        is_selected: whether its secrets move; other files of the project only have their earlier lines adjusted.
     """
 
     path: str
     source: ValueFile
     readers: Sequence[DotenvReader]
     committed: bytes | None
-    takes: bool = True
+    is_selected: bool = True
 
     @property
     def mode(self) -> str | None:
@@ -45,7 +45,7 @@ class ImportFile(NamedTuple):
         return parse_mode(os.path.basename(self.path))
 
     @property
-    def shown(self) -> str:
+    def display_path(self) -> str:
         """Its name in messages."""
         return self.source.given or ""
 

@@ -26,9 +26,11 @@ def replace_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
         for place in found.places:
             glue = b" " if raw.startswith(b"#", place.end) else b""
             edits.append((place.begin, place.end, text.encode() + glue))
-        commented = [*(() if text.startswith("$") else found.places), *found.other_places]
+        commented = [*(() if text.startswith("$") else found.places), *found.overridden_places]
         starts = [_find_line_start(raw, place.begin) for place in commented]
-        starts += [end.end() for place in found.other_places for end in _NEWLINE.finditer(raw, place.begin, place.end)]
+        starts += [
+            end.end() for place in found.overridden_places for end in _NEWLINE.finditer(raw, place.begin, place.end)
+        ]
         edits += [(start, start, b"# ") for start in starts]
     parts, offset = [], 0
     for begin, end, new in sorted(edits):

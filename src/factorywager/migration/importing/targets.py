@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...project.manifest.compiled import Declaration
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ...project.value_files import ValueFile
     from ...records.journal import Journal
 
@@ -70,7 +70,7 @@ class ServiceDefaults(NamedTuple):
 
     default: str
     is_named: bool
-    journals: Sequence[Journal[FileNote]]
+    journals: Sequence[Journal[FileRecord]]
 
 
 def find_project(folder: str, profiles: Sequence[str] = ()) -> Project | None:
@@ -115,7 +115,7 @@ def find_target(
     import tomllib
 
     written = tomllib.loads(file.text)
-    for name in file.below:
+    for name in file.parent_tables:
         written = written[name]
     service = project.manifest.service
     if services.is_named and not taken and services.default.partition("/")[0] != service != services.default:
@@ -133,21 +133,21 @@ def _choose_service(
     services: ServiceDefaults,
     taken: Collection[str],
 ) -> str:
-    known = ProjectServices.of([os.path.join(folder, ".env")], services.journals)
+    known = ProjectServices.for_files([os.path.join(folder, ".env")], services.journals)
     service = services.default
     if not services.is_named:
         drafts = DeclarationDrafts(folder)  # references in the files show where their values are already
         for source in sources:
             if b"fw://" in source.raw:
                 drafts.add_value_file(source, example=False)
-        service = drafts.guess_service() or known.proposed or service
-        if service in (known.own, services.default):
+        service = drafts.guess_service() or known.preferred or service
+        if service in (known.derived, services.default):
             subproject_service = (
                 name_subproject_service(parent_project.manifest, folder)
                 if parent_project and may_include(parent_project.directory, folder)
                 else None
             )
-            service = subproject_service or known.own or services.default
+            service = subproject_service or known.derived or services.default
     others = {
         *taken,
         *(() if parent_project is None else [parent_project.manifest.service, *_list_members(parent_project, folder)]),

@@ -44,13 +44,14 @@ def check_contents(plan: FolderPlan) -> None:
         environment = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
         before = earlier | {found.key: found.value for found in file.source.found}
         if b"${" in file.source.raw:  # those values were read with this process's variables
-            before |= dotenv.read_values(file.source.raw, file.shown, environment)
+            before |= dotenv.read_values(file.source.raw, file.display_path, environment)
         for move in moves:
             environment[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
-        actual = {**environment, **dotenv.read_values(after, file.shown, environment)}
+        actual = {**environment, **dotenv.read_values(after, file.display_path, environment)}
         if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
-                f"moving the secrets would change the value of {changed[0]} in {file.shown}; nothing was imported",
+                f"moving the secrets would change the value of {changed[0]} in {file.display_path}; nothing was "
+                f"imported",
                 hint=f"move {changed[0]} below the variables that it is built from, or exclude those with --except",
             )
 
@@ -81,7 +82,7 @@ def check_delivery(
                 and not _is_delivered(plan, move, delivered)
             ):
                 raise ConflictError(
-                    f"`fw run` would not give {move.found.key} the same value as {move.file.shown} does",
+                    f"`fw run` would not give {move.found.key} the same value as {move.file.display_path} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
                 )
 
@@ -135,8 +136,8 @@ def _simulate_delivery(
         parent_variables = {
             name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables
         }
-        request = DeliveryRequest({}, warn, admits=lambda name: name not in parent_variables)
-        delivery = DotenvDelivery(resolver, request._replace(serves_members=project.directory == project.root))
+        request = DeliveryRequest({}, warn, may_deliver=lambda name: name not in parent_variables)
+        delivery = DotenvDelivery(resolver, request._replace(includes_members=project.directory == project.root))
         outcomes = yield from resolver.resolve_all(list_deliverable(manifest, "run"))
         protected = {name for name, each in outcomes.items() if each.is_protected}
         names = [name for name in names if name not in protected]  # their writes were verified

@@ -17,7 +17,7 @@ def name_service(project: str | None) -> str:
     """The service for a project's MCP tokens.  It is not the project's own, whose secrets the manifest lists."""
     if project is None:
         return USER_SERVICE
-    own = ProjectServices.of([os.path.join(project, ".env")], ()).proposed
+    own = ProjectServices.for_files([os.path.join(project, ".env")], ()).preferred
     try:
         loaded = find_project(project)
     except FactoryWagerError:  # the servers do not depend on the manifest

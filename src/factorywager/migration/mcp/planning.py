@@ -85,7 +85,7 @@ def plan_mcp_import(
     _check_servers(config, new, values)
     advice = "overwrite the stored value (force=True), or use a separate service for this file (service=NAME)"
     edit = PrecomputedEdit(batch, {source.path or "": new.encode(raw)})
-    job = MigrationJob(service, chosen, FileTreatment.REPLACE, advice=advice, edit=edit)
+    job = MigrationJob(service, chosen, FileTreatment.REPLACE, conflict_hint=advice, edit=edit)
     return McpPlan(config, service, moved, [*left, *_find_copies(new, moved, left)], job)
 
 

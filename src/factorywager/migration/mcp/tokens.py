@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ...detection.names import classify_name
 from ...detection.tokens import identify_token
 from ...errors import FactoryWagerError
-from ...formats.classification import find_suspicion, is_value
+from ...formats.classification import find_suspicion, is_literal_value
 from ...formats.document import KeyPath
 from ...formats.json_text import blank_comments
 from ...formats.names import make_display_key, may_be_secret
@@ -141,7 +141,7 @@ def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collec
         reason = _judge(config, key, value)
         if reason is None:
             is_wanted = is_variable and not is_ours and (settings is None or name in settings)
-            if not (is_wanted and is_value(name, value) and not _has_variable(config, value)):
+            if not (is_wanted and is_literal_value(name, value) and not _has_variable(config, value)):
                 continue
         elif is_ours:
             if name.endswith("_FILE"):
@@ -212,10 +212,10 @@ def _judge_other(config: McpConfig, server: str, path: KeyPath, inner: KeyPath, 
     if not server and config.agent != "opencode":
         problem = "it does not belong to an MCP server; remove it by hand if the agent does not need it"
     elif server and inner[0] in _REMOTE_KEYS:
-        is_fixed = config.agent == "codex" and inner[0] == "url"  # Codex expands nothing
+        must_stay = config.agent == "codex" and inner[0] == "url"  # Codex expands nothing
         problem = (
             "a remote server has no command to wrap; "
-            f"{_BRIDGE_ADVICE if is_fixed else _ADVICE.get(config.agent, _BRIDGE_ADVICE)}"
+            f"{_BRIDGE_ADVICE if must_stay else _ADVICE.get(config.agent, _BRIDGE_ADVICE)}"
         )
     elif server and inner[0] in ("env", "environment"):
         problem = "it must be a string, and the server needs a `command`; fix the entry, then import again"
@@ -264,7 +264,7 @@ def _judge(config: McpConfig, name: str, value: str) -> str | None:
     if found := find_suspicion("api-key" if name == "--key" else name.lstrip("-"), text):
         return found.reason
     reason = "header" if _BEARER.fullmatch(text) else "URL with a key" if _URL_KEY.match(text) else None
-    return reason if reason and is_value(name, text) else None
+    return reason if reason and is_literal_value(name, text) else None
 
 
 def _list_scalars(value: object, path: KeyPath) -> Iterator[tuple[KeyPath, str]]:

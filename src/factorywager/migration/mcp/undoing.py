@@ -18,11 +18,11 @@ from .wrapping import WrappedReference, get_value, list_references, read_wrapper
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
     from ...model import Secret
-    from ...project.migrated.notes import FileNote
+    from ...project.migrated.notes import FileRecord
     from ..checkout import Checkout
 
 
-def revert_import(file: FileNote, before: bytes, after: bytes, now: bytes) -> bytes:
+def revert_import(file: FileRecord, before: bytes, after: bytes, now: bytes) -> bytes:
     """The file's current bytes with the values that an import took out.  Agents rewrite these files as they run.
 
     Raises:
@@ -59,7 +59,7 @@ def read_mcp_files(
         contents, known: see `read_dotenvs`.
     """
     files = []
-    paths = [] if named else [path for each in checkout.own for path in list_project_configs(each)]
+    paths = [] if named else [path for each in checkout.own_folders for path in list_project_configs(each)]
     paths[:0] = filter(is_mcp_file, named or known)
     for path, filename in {os.path.realpath(path): path for path in paths}.items():
         with suppress(CorruptError):  # it must not stand in the way of undoing other files
@@ -83,8 +83,8 @@ def plan_mcp_write_back(
         before: the same file before undoing, with the marks whose restored values are to be replaced too.
     """
     config, values, problems = parse_config(file.raw, file.path), {}, {}
-    file = file._replace(marks=[*file.marks, *(() if before is None else before.marks)])
-    for mark in file.marks:
+    file = file._replace(stand_ins=[*file.stand_ins, *(() if before is None else before.stand_ins)])
+    for mark in file.stand_ins:
         place = mark.places[0]
         if mark.is_foreign:
             problems[mark.variable] = describe_foreign_stand_in(mark)
@@ -95,12 +95,12 @@ def plan_mcp_write_back(
             problems[mark.variable] = "not found in the store"
         except (UnicodeDecodeError, FactoryWagerError):
             problems[mark.variable] = "the value is not text"
-    if before is not None and before.marks:
+    if before is not None and before.stand_ins:
         for each, path, old in _find_originals(parse_config(before.raw, file.path), config):
             if old != each.text and (place := _locate_entry(each)) in values:
                 config = replace_ending(config, path, old, values[place])
     texts = {each.text: values[place] for each in list_references(config) if (place := _locate_entry(each)) in values}
-    written = dict.fromkeys(mark.variable for mark in file.marks if mark.variable not in problems)
+    written = dict.fromkeys(mark.variable for mark in file.stand_ins if mark.variable not in problems)
     return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)
 
 

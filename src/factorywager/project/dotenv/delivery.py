@@ -42,12 +42,12 @@ class DeliveryRequest(NamedTuple):
         warn: shows a warning to the user.
         argv: the command, if it is known.
         level: as for `project.delivery.list_deliverable`.
-        named: the variables that the user asked for by name; they are set whatever the files say.
-        admits: whether the program may get a variable's value from another profile, file or app.
+        requested: the variables that the user asked for by name; they are set whatever the files say.
+        may_deliver: whether the program may get a variable's value from another profile, file or app.
         callers_first: whether the caller's variables win over stored values.
         is_hook: whether it is the shell hook, which never prompts, and skips members that the user has not allowed.
         advise: shows a suggestion about the files, which the program's values do not depend on.
-        serves_members: whether the program gets the secrets of the apps below too.
+        includes_members: whether the program gets the secrets of the apps below too.
         mention: shows a fact that needs no action, once.
         may_edit: whether a comment may become a reference; see `relinking`.
     """
@@ -56,12 +56,12 @@ class DeliveryRequest(NamedTuple):
     warn: Callable[[str], None]
     argv: Sequence[str] = ()
     level: str = "run"
-    named: Collection[str] = ()
-    admits: Callable[[str], bool] = lambda _: True
+    requested: Collection[str] = ()
+    may_deliver: Callable[[str], bool] = lambda _: True
     callers_first: bool = True
     is_hook: bool = False
     advise: Callable[[str], None] = lambda _: None
-    serves_members: bool = True
+    includes_members: bool = True
     mention: Callable[[str], None] = lambda _: None
     may_edit: bool = False
 
@@ -69,15 +69,15 @@ class DeliveryRequest(NamedTuple):
 def make_name_filter(
     manifest: Manifest, visible: Collection[str], only: Collection[str], excluded: Collection[str], *, is_scoped: bool
 ) -> Callable[[str], bool]:
-    """`DeliveryRequest.admits` for a program that sees these of the project's own declarations."""
+    """`DeliveryRequest.may_deliver` for a program that sees these of the project's own declarations."""
     seen = frozenset(visible)
 
-    def admits(name: str) -> bool:
+    def may_deliver(name: str) -> bool:
         if name in manifest.declarations:
             return name in seen
         return name in only if only or is_scoped else name not in excluded
 
-    return admits
+    return may_deliver
 
 
 class DotenvDelivery:
@@ -147,7 +147,7 @@ class DotenvDelivery:
             yield from self._deliver_folder(resolver, layout, layout_values, plain)
             if any(not self._is_set_by_caller(resolver, name) for name in layout_values):
                 self.routing.check_files(layout)
-        if self._request.serves_members:
+        if self._request.includes_members:
             yield from self._deliver_members(plain)
         self.variables |= plain
         self.unset = [name for name in self.unset if name not in plain]
@@ -176,7 +176,7 @@ class DotenvDelivery:
             name: layout
             for name, layout in dotenv.settings.items()
             if name not in environment and name not in self.variables and not is_restricted(name)
-            if name in request.named or self.routing.allows_setting(layout, name)
+            if name in request.requested or self.routing.allows_setting(layout, name)
         }
         return expand_settings(settings, environment, secrets)
 
@@ -184,7 +184,7 @@ class DotenvDelivery:
         """The stored values that the comments and references of one imported file stand for."""
         for layout in self._resolver.dotenv.layouts:
             for file in layout.imported:
-                if file.real == os.path.realpath(path):
+                if file.real_path == os.path.realpath(path):
                     lines = [line for line in file.lines.values() if line.form != "value"]
                     return (yield from self._read_lines(self._resolver, layout, file, lines))
         return {}
@@ -202,15 +202,15 @@ class DotenvDelivery:
 
     def _list_entries(self) -> Iterator[Ref]:
         """The entries that `compute_variables` may read from other apps and from the files of the command's mode."""
-        admits = self._request.admits
+        may_deliver = self._request.may_deliver
         for resolver in chain([self._resolver], self._resolver.open_members()):
             for layout in resolver.dotenv.layouts:
                 if resolver is not self._resolver:
-                    yield from resolver.list_entries(filter(admits, layout.table.variables))
+                    yield from resolver.list_entries(filter(may_deliver, layout.table.variables))
                 for file in layout.imported:
                     if file.mode is not None and self.routing.is_loaded(layout, file):
                         other = resolver.open_other(layout.table.directory, file.mode)
-                        yield from other.list_entries(filter(admits, file.lines))
+                        yield from other.list_entries(filter(may_deliver, file.lines))
 
     # --- one folder ---------------------------------------------------------------------------
 
@@ -248,7 +248,7 @@ class DotenvDelivery:
                     layout.reload()
 
     def _is_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
-        if name in self._request.named or self._is_set_by_caller(self._resolver, name):
+        if name in self._request.requested or self._is_set_by_caller(self._resolver, name):
             return True
         profiles = self._resolver.manifest.profiles
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
@@ -313,7 +313,7 @@ class DotenvDelivery:
             )
             if line.form != "reference":
                 refs = [] if is_set_by_caller else _select_refs(line, refs)
-            if not refs or not request.admits(name):
+            if not refs or not request.may_deliver(name):
                 continue
             value, text = None, f"{name} has a line in the dotenv file, but is not declared in the manifest"
             try:
@@ -349,7 +349,7 @@ class DotenvDelivery:
     ) -> Flow[dict[str, str]]:
         """The stored values that these lines stand for, as far as the program may see them."""
         self.known.update(line.name for line in lines)
-        lines = [line for line in lines if self._request.admits(line.name)]
+        lines = [line for line in lines if self._request.may_deliver(line.name)]
         if not lines:
             return {}
         is_same = file.mode is None and layout.table.directory == resolver.project.directory
@@ -445,7 +445,7 @@ class DotenvDelivery:
         name, loaders, request = line.name, layout.loaders, self._request
         is_set_by_caller = request.callers_first and read_caller_value(layout, name, request.environment) is not None
         is_changed = name in plain and encode_value(loaders, plain[name], preload=False) != plain[name]
-        if is_changed and not is_set_by_caller and name not in request.named:
+        if is_changed and not is_set_by_caller and name not in request.requested:
             del plain[name]  # the loader would expand its $
         if value is None and request.is_hook:
             return  # `run` sets it
@@ -512,7 +512,9 @@ class DotenvDelivery:
         self._resolver.dotenv.watched += [*member.project.present, *layout.watched]
         self.known.update(layout.table.variables)
         names = [
-            name for name in layout.table.variables if request.admits(name) and declared[name].reaches(request.level)
+            name
+            for name in layout.table.variables
+            if request.may_deliver(name) and declared[name].reaches(request.level)
         ]
         values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
         self._other_secrets += values.items()
@@ -523,7 +525,9 @@ class DotenvDelivery:
             is_needed = line is None or line.form != "reference" or _needs_plain(layout)
             if self._is_set_by_caller(member, name):
                 continue
-            if name in request.named or (is_needed and self.routing.allows_plain(layout, name, value, is_stored=True)):
+            if name in request.requested or (
+                is_needed and self.routing.allows_plain(layout, name, value, is_stored=True)
+            ):
                 plain[name] = value
         yield from self._deliver_folder(member, layout, values, plain)
         return plain

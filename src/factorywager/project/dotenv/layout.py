@@ -57,12 +57,12 @@ class DotenvFile(NamedTuple):
     """One file, as it is now.
 
     Attributes:
-        path: absolute, as its loaders name it; ``real`` is free of symbolic links.
+        path: absolute, as its loaders name it; ``real_path`` is free of symbolic links.
         mode: ``production`` of ``.env.production``; ``None`` if every mode loads it.
     """
 
     path: str
-    real: str
+    real_path: str
     mode: str | None
     lines: Mapping[str, DotenvLine]
     text: str = ""
@@ -120,7 +120,7 @@ class DotenvLayout:
     @cached_property
     def files(self) -> Sequence[DotenvFile]:
         """The imported files, then all others that a loader may read."""
-        seen = {file.real: file for file in self.imported}
+        seen = {file.real_path: file for file in self.imported}
         imported_paths, listed = {file.path for file in self.imported}, {*map(self.locate, self.table.others)}
         for path in self._nearby:
             name = os.path.basename(path)
@@ -132,7 +132,7 @@ class DotenvLayout:
             ):
                 continue
             if (file := self.read_file(path)) is not None:
-                seen.setdefault(file.real, file)
+                seen.setdefault(file.real_path, file)
         return list(seen.values())
 
     @cached_property
@@ -214,7 +214,9 @@ class DotenvLayout:
 
     def find_other_files(self, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         """The other files from which a loader may take this variable; an environment variable would override them."""
-        return [file for file in self._files_by_name.get(name, ()) if primary is None or file.real != primary.real]
+        return [
+            file for file in self._files_by_name.get(name, ()) if primary is None or file.real_path != primary.real_path
+        ]
 
     def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
         """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
@@ -300,10 +302,10 @@ class DotenvLayout:
     def _files_by_name(self) -> Mapping[str, Sequence[DotenvFile]]:
         """The files that set each variable.  A comment counts only below this folder, where it is another app's."""
         setters: dict[str, list[DotenvFile]] = {}
-        imported_paths, directory = {file.real for file in self.imported}, self.table.directory
+        imported_paths, directory = {file.real_path for file in self.imported}, self.table.directory
         for file in self.files:
             folder = os.path.dirname(file.path)
-            is_below = file.real not in imported_paths and folder != directory and is_within(folder, directory)
+            is_below = file.real_path not in imported_paths and folder != directory and is_within(folder, directory)
             for name, line in file.lines.items():
                 if is_below or line.form != "comment":
                     setters.setdefault(name, []).append(file)

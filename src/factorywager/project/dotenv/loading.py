@@ -26,7 +26,7 @@ def begin_delivery(resolver: Resolver, environment: Mapping[str, str], *, overri
     request = DeliveryRequest(
         environment, lambda text: warn(text, BestPracticeWarning), words, callers_first=not override
     )
-    return DotenvDelivery(resolver, request._replace(admits=lambda name: not resolver.is_inherited(name)))
+    return DotenvDelivery(resolver, request._replace(may_deliver=lambda name: not resolver.is_inherited(name)))
 
 
 def load_variables(
@@ -49,11 +49,11 @@ def load_variables(
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
         for file in layout.select_modes(resolver.manifest.profiles).imported:
-            if file.mode is not None or not file.lines or not is_within(file.real, layout.top):
+            if file.mode is not None or not file.lines or not is_within(file.real_path, layout.top):
                 continue
             known = {**outer, **values, **variables}
             for name, text in read_values(
-                read_regular_file(file.real, MAX_DOTENV_BYTES), os.path.relpath(file.path), known
+                read_regular_file(file.real_path, MAX_DOTENV_BYTES), os.path.relpath(file.path), known
             ).items():
                 is_skipped = any(
                     delivery.routing.is_loaded(layout, each) for each in layout.find_other_files(name, file)

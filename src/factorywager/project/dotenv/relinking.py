@@ -37,17 +37,17 @@ def relink_comments(layout: DotenvLayout, file: DotenvFile, names: Collection[st
     """
     deadline, state = Deadline(_TIMEOUT), state_directory()
     with suppress(FactoryWagerError, OSError, UnicodeError):
-        if state is None or not is_within(file.real, layout.top) or not os.access(file.real, os.W_OK):
+        if state is None or not is_within(file.real_path, layout.top) or not os.access(file.real_path, os.W_OK):
             return False
-        if (yield from read_committed_file(file.real, deadline)) is not None:
+        if (yield from read_committed_file(file.real_path, deadline)) is not None:
             return False
         make_directory(state)
         # Commands that start together must end up with the same reference.
         lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy="busy", hint="try again")
         with closing(lock):
-            before = read_regular_file(file.real, MAX_DOTENV_BYTES)
+            before = read_regular_file(file.real_path, MAX_DOTENV_BYTES)
             after = _replace_comments(before.decode(), names, turbo=TURBO in layout.table.loaders).encode()
-            ManifestChange(file.real, before, after).write()
+            ManifestChange(file.real_path, before, after).write()
             return after != before
     return False
 

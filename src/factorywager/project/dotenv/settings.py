@@ -31,7 +31,8 @@ def find_settings(layouts: Iterable[DotenvLayout], declared: Collection[str]) ->
         for file in layout.imported
         for name, line in file.lines.items()
         if line.form == "value" and name not in declared
-        if layout.find_primary_file(name) is file and is_within(file.real, layout.top)  # a link may lead to any file
+        if layout.find_primary_file(name) is file
+        and is_within(file.real_path, layout.top)  # a link may lead to any file
     }
 
 
@@ -49,7 +50,7 @@ def expand_settings(
     for name, layout in settings.items():
         file, value = layout.find_primary_file(name), expanders[layout].read(name)
         assert file is not None
-        if value is None and is_within(file.real, layout.top):
+        if value is None and is_within(file.real_path, layout.top):
             if file.path not in parsed:
                 parsed[file.path] = _parse(file, {**environment, **secrets})
             value = parsed[file.path].get(name)
@@ -118,6 +119,8 @@ def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str
     references = {line.text: environment.get(name, "") for name, line in file.lines.items() if line.form == "reference"}
     with suppress(OSError):
         return read_values(
-            read_regular_file(file.real, MAX_DOTENV_BYTES), os.path.relpath(file.path), {**environment, **references}
+            read_regular_file(file.real_path, MAX_DOTENV_BYTES),
+            os.path.relpath(file.path),
+            {**environment, **references},
         )
     return {}

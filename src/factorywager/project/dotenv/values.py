@@ -124,7 +124,7 @@ class DotenvExpander:
 
     def _read_line(self, file: DotenvFile, line: DotenvLine) -> str:
         template = unquote_template(line.text)
-        is_outside = not is_within(file.real, self._layout.top)  # a link may lead to any file
+        is_outside = not is_within(file.real_path, self._layout.top)  # a link may lead to any file
         if template is None or is_outside or line.is_address or needs_op(template):
             raise _UncertainError
         return self._fill(template, line.name, file)

@@ -66,13 +66,13 @@ class TypeSpecificationError(ValueError):
 
     Attributes:
         path: the place of the mistake, below ``type``.
-        near: a name that may have been meant.
+        suggestion: a name that may have been meant.
     """
 
-    def __init__(self, message: str, path: tuple[str, ...] = (), near: str | None = None) -> None:
+    def __init__(self, message: str, path: tuple[str, ...] = (), suggestion: str | None = None) -> None:
         super().__init__(message)
         self.path = path
-        self.near = near
+        self.suggestion = suggestion
 
 
 def parse_type(specification: object) -> DeclaredType:
@@ -127,7 +127,7 @@ def _format_option(value: object) -> str:
 def _find_kind(name: str) -> ValueKind:
     kind = KINDS.get(name)
     if kind is None:
-        raise TypeSpecificationError(f"unknown type {name!r}", near=_suggest(name, KINDS))
+        raise TypeSpecificationError(f"unknown type {name!r}", suggestion=_suggest(name, KINDS))
     return kind
 
 
@@ -152,7 +152,7 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
         try:
             parse_type(value)
         except TypeSpecificationError as error:
-            raise TypeSpecificationError(str(error), (kind.name, key, *error.path), error.near) from None
+            raise TypeSpecificationError(str(error), (kind.name, key, *error.path), error.suggestion) from None
     if option.choices:
         for each in value if isinstance(value, list) else [value]:
             if each not in option.choices:

@@ -12,7 +12,7 @@ from ..kinds.registry import TypeSpecificationError, parse_type
 from .grammar import CHAIN_ITEM, ROOT, ManifestKey
 from .problem import ManifestProblem, suggest_similar
 from .requests import parse_host, parse_request_rule
-from .tree import ValueTree
+from .tree import ManifestTree
 
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")  # POSIX.1, 8.1; every shell can set these
 _NAME: Final = re.compile(r"[A-Za-z0-9_.-]{1,100}")  # of profiles, sources, groups, scopes, commands
@@ -20,7 +20,7 @@ DURATION_PATTERN: Final = re.compile(r"[1-9][0-9]{0,5}(s|m|h|d|w)")
 _MODE: Final = re.compile(r"0?[0-7]{3}")
 
 
-def check_grammar(tree: ValueTree) -> Iterator[ManifestProblem]:
+def check_grammar(tree: ManifestTree) -> Iterator[ManifestProblem]:
     """The problems that one file has by itself."""
     project = tree.values.get("project")
     is_lax = isinstance(project, Mapping) and project.get("strict") is False
@@ -30,7 +30,7 @@ def check_grammar(tree: ValueTree) -> Iterator[ManifestProblem]:
 
 
 def _check_table(
-    tree: ValueTree,
+    tree: ManifestTree,
     path: TomlPath,
     values: Mapping[str, Any],
     keys: Mapping[str, ManifestKey],
@@ -47,7 +47,7 @@ def _check_table(
             yield ManifestProblem(tree.place(key_path), f"unknown key {name!r}{where}", suggest_similar(name, keys))
 
 
-def _check_value(tree: ValueTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
+def _check_value(tree: ManifestTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
     if key.shape == "table":
         yield from _check_tables(tree, path, value, key)
         return
@@ -68,11 +68,11 @@ def _check_value(tree: ValueTree, path: TomlPath, value: object, key: ManifestKe
         yield from _check_requests(tree, path, value, _READERS[key.shape])
 
 
-def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
+def _check_tables(tree: ManifestTree, path: TomlPath, value: object, key: ManifestKey) -> Iterator[ManifestProblem]:
     table = key.table or {}
     if not isinstance(value, Mapping):
         yield ManifestProblem(tree.place(path), f"{path[-1]} must be a table")
-    elif not key.each:
+    elif not key.has_named_tables:
         yield from _check_table(tree, path, value, table, allows_extra_keys=key.allows_extra_keys)
     else:
         for name, inner in value.items():
@@ -91,15 +91,15 @@ def _check_tables(tree: ValueTree, path: TomlPath, value: object, key: ManifestK
                 yield from _check_table(tree, key_path, inner, table, allows_extra_keys=key.allows_extra_keys)
 
 
-def _check_type(tree: ValueTree, path: TomlPath, value: object) -> Iterator[ManifestProblem]:
+def _check_type(tree: ManifestTree, path: TomlPath, value: object) -> Iterator[ManifestProblem]:
     try:
         parse_type(value)
     except TypeSpecificationError as error:
-        hint = f"did you mean {error.near}?" if error.near else None
+        hint = f"did you mean {error.suggestion}?" if error.suggestion else None
         yield ManifestProblem(tree.place((*path, *error.path)), str(error), hint)
 
 
-def _check_chain(tree: ValueTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
+def _check_chain(tree: ManifestTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
     for at, item in enumerate(value):
         if isinstance(item, Mapping):
             yield from _check_table(tree, (*path, at), item, CHAIN_ITEM)
@@ -108,7 +108,7 @@ def _check_chain(tree: ValueTree, path: TomlPath, value: Any) -> Iterator[Manife
 
 
 def _check_requests(
-    tree: ValueTree, path: TomlPath, value: Any, reader: Callable[[str], object]
+    tree: ManifestTree, path: TomlPath, value: Any, reader: Callable[[str], object]
 ) -> Iterator[ManifestProblem]:
     for at, text in enumerate(value):
         try:

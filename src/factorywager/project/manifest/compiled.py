@@ -38,11 +38,11 @@ class ChainItem(NamedTuple):
 
     Attributes:
         source: its name.
-        goes_on: whether a failure is a warning, and the next source is asked.
+        continues_on_failure: whether a failure is a warning, and the next source is asked.
     """
 
     source: str
-    goes_on: bool = False
+    continues_on_failure: bool = False
 
 
 _make_chain_item = lru_cache(maxsize=64)(ChainItem)  # most declarations have the same chain

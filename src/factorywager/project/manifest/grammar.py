@@ -36,7 +36,7 @@ class ManifestKey(NamedTuple):
         summary: one clause, for the reference and for editors.
         choices: the only texts allowed; any if empty.
         table: the keys of its value, which is a table.
-        each: whether its value is a table of such tables, by any name.
+        has_named_tables: whether its value is a table of such tables, by any name.
         allows_extra_keys: whether its value may have further keys.
     """
 
@@ -44,7 +44,7 @@ class ManifestKey(NamedTuple):
     summary: str
     choices: Sequence[str] = ()
     table: Mapping[str, ManifestKey] | None = None
-    each: bool = False
+    has_named_tables: bool = False
     allows_extra_keys: bool = False
 
 
@@ -299,11 +299,11 @@ ROOT: Final = {
         table=DOTENV,
     ),
     "profiles": ManifestKey(
-        "table", "profiles: named sets of values, such as staging or production", table=PROFILE, each=True
+        "table", "profiles: named sets of values, such as staging or production", table=PROFILE, has_named_tables=True
     ),
     "defaults": ManifestKey("table", "defaults for all variables", table=DEFAULTS),
     "sources": ManifestKey(
-        "table", "sources that values are read from", table=SOURCE, each=True, allows_extra_keys=True
+        "table", "sources that values are read from", table=SOURCE, has_named_tables=True, allows_extra_keys=True
     ),
     "secrets": ManifestKey(
         "table",
@@ -311,20 +311,24 @@ ROOT: Final = {
         table={
             **SECRET,
             "profile": ManifestKey(
-                "table", "keys that override the ones above in one profile", table=SECRET, each=True
+                "table", "keys that override the ones above in one profile", table=SECRET, has_named_tables=True
             ),
         },
-        each=True,
+        has_named_tables=True,
     ),
-    "groups": ManifestKey("table", "rules that apply to a group of variables", table=GROUP, each=True),
+    "groups": ManifestKey("table", "rules that apply to a group of variables", table=GROUP, has_named_tables=True),
     "scopes": ManifestKey(
         "table",
         "subsets of the variables for `fw run --scope`, each an array of names or a table",
         table=SCOPE,
-        each=True,
+        has_named_tables=True,
     ),
-    "sync": ManifestKey("table", "remotes that `fw sync` keeps in sync with your store", table=SYNC, each=True),
-    "commands": ManifestKey("table", "named commands, started with `fw run @NAME`", table=COMMAND, each=True),
+    "sync": ManifestKey(
+        "table", "remotes that `fw sync` keeps in sync with your store", table=SYNC, has_named_tables=True
+    ),
+    "commands": ManifestKey(
+        "table", "named commands, started with `fw run @NAME`", table=COMMAND, has_named_tables=True
+    ),
     "agents": ManifestKey(
         "table", "settings for coding agents and other commands started with `fw agent run`", table=AGENTS
     ),

@@ -13,7 +13,7 @@ from ...formats.toml_text import TomlPath
 from ...model.named_tuple import NamedTuple
 from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
 from .problem import FilePosition, ManifestProblem
-from .tree import ValueTree
+from .tree import ManifestTree
 
 LayerRole: TypeAlias = Literal["user", "project", "local"]
 
@@ -33,7 +33,7 @@ class ManifestLayer(NamedTuple):
         directory: the file's, absolute; its relative paths begin there.
     """
 
-    tree: ValueTree
+    tree: ManifestTree
     role: LayerRole = "project"
     directory: str = ""
 

@@ -61,7 +61,7 @@ def _build_key_schema(key: ManifestKey) -> dict[str, Any]:
     schema: dict[str, Any] = {"description": key.summary}
     if key.shape == "table":
         table = _build_table_schema(key.table or {}, allows_extra_keys=key.allows_extra_keys)
-        return schema | ({"type": "object", "additionalProperties": table} if key.each else table)
+        return schema | ({"type": "object", "additionalProperties": table} if key.has_named_tables else table)
     schema |= _SHAPES[key.shape]
     if key.choices:
         schema["enum"] = list(key.choices)

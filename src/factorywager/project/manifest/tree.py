@@ -17,7 +17,7 @@ _CONFLICT: Final = ("<<<<<<< ", "=======", ">>>>>>> ")  # git-merge(1), "How con
 _WHERE: Final = re.compile(r"\(at line ([0-9]+), column ([0-9]+)\)")
 
 
-class ValueTree(NamedTuple):
+class ManifestTree(NamedTuple):
     """The values of one file.
 
     Attributes:
@@ -36,18 +36,18 @@ class ValueTree(NamedTuple):
             path = path[:-1]
         return self.places.get(path, FilePosition(self.file))
 
-    def subtree(self, *keys: str) -> ValueTree:
+    def subtree(self, *keys: str) -> ManifestTree:
         """The table at these keys as a tree of its own; empty if there is none."""
         values: Any = self.values
         for key in keys:
             values = values.get(key) if isinstance(values, Mapping) else None
         size = len(keys)
         places = {path[size:]: place for path, place in self.places.items() if path[:size] == keys}
-        return ValueTree(self.file, values if isinstance(values, Mapping) else {}, places)
+        return ManifestTree(self.file, values if isinstance(values, Mapping) else {}, places)
 
 
 @lru_cache(maxsize=8)  # every app of a monorepo reads the root's manifest, which lists them all
-def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
+def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     """The values of a file, or the problem that prevents reading them."""
     import tomllib
 
@@ -73,7 +73,7 @@ def parse_manifest(raw: bytes, file: str) -> ValueTree | ManifestProblem:
     for _ in walk.leaves():
         pass
     line_starts = [0, *(one.end() for one in re.finditer("\n", text))]
-    return ValueTree(file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.keys.items()})
+    return ManifestTree(file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.keys.items()})
 
 
 def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:

@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
     from ...records.journal import Journal
-    from .notes import FileNote
+    from .notes import FileRecord
 
-BATCH_NAME: Final = "batch"  # `FileNote.batch`
-MOVED_NAME: Final = "moved"  # `FileNote.moved`
+BATCH_NAME: Final = "batch"  # `FileRecord.batch`
+MOVED_NAME: Final = "moved"  # `FileRecord.moved`
 
 
-def read_journals(operations: Operations) -> Flow[list[Journal[FileNote]]]:
+def read_journals(operations: Operations) -> Flow[list[Journal[FileRecord]]]:
     """Return the migrations into a store that can be undone or are interrupted, the earliest first."""
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
@@ -34,16 +34,16 @@ def read_journals(operations: Operations) -> Flow[list[Journal[FileNote]]]:
 
 
 def complete_journals(
-    records: JournalReader[FileNote], journals: Sequence[Journal[FileNote]]
-) -> Flow[list[Journal[FileNote]]]:
-    """The same journals, with the fields of `FileNote` that are kept beside them."""
+    records: JournalReader[FileRecord], journals: Sequence[Journal[FileRecord]]
+) -> Flow[list[Journal[FileRecord]]]:
+    """The same journals, with the fields of `FileRecord` that are kept beside them."""
     completed = []
     for journal in journals:
         completed.append((yield from _complete_journal(records, journal)))
     return completed
 
 
-def _complete_journal(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[Journal[FileNote]]:
+def _complete_journal(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[Journal[FileRecord]]:
     found = yield from records.read_saved_many(journal, [BATCH_NAME, MOVED_NAME, notes.FOLDER_NAME])
     raw = {name: bytes(value.bytes) for name, value in found.items()}
     folder = None
@@ -55,7 +55,7 @@ def _complete_journal(records: JournalReader[FileNote], journal: Journal[FileNot
     return apply_move(journal._replace(items=items), json.loads(raw.get(MOVED_NAME, b"{}")))
 
 
-def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[FileNote]:
+def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal[FileRecord]:
     """Return the journal with its files at their new paths; `save_move` records that."""
     if not move:
         return journal
@@ -74,14 +74,14 @@ def apply_move(journal: Journal[FileNote], move: Mapping[str, str]) -> Journal[F
     return journal._replace(items=tuple(items))
 
 
-def find_migrated_service(folder: str, journals: Sequence[Journal[FileNote]]) -> str | None:
+def find_migrated_service(folder: str, journals: Sequence[Journal[FileRecord]]) -> str | None:
     """Return the service of the latest migration of files in a folder, else the one on record for that folder."""
     own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.list_paths(one)))
     earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
     return earlier or find_folder_service(folder, above=False)
 
 
-def _strip_profile(journal: Journal[FileNote]) -> str:
+def _strip_profile(journal: Journal[FileRecord]) -> str:
     """The service of a migration's project, without the profile that its file is for."""
     first = journal.items[0]
     profile = parse_profile(os.path.basename(first.path or ""))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...records.journal import KEY, PREVIOUS_KEY, SERVICE, Journal, Stage, encode_journal
-from .notes import LEGACY_SERVICE, MIGRATIONS, EntryRecord, FileNote, FileTreatment
+from .notes import LEGACY_SERVICE, MIGRATIONS, EntryRecord, FileRecord, FileTreatment
 
 if TYPE_CHECKING:
     from ...model import Info
@@ -95,12 +95,12 @@ def _convert_record(name: str, value: Secret) -> Secret:
         return Secret(encode_journal(_convert_journal(loads(bytes(view))), MIGRATIONS.codec))
 
 
-def _convert_journal(document: dict[str, Any]) -> Journal[FileNote]:
+def _convert_journal(document: dict[str, Any]) -> Journal[FileRecord]:
     entries: list[list[EntryRecord]] = [[] for _ in document["files"]]
     for each in document["entries"]:
         entries[each.pop("file")].append(EntryRecord(**each))
     files = tuple(
-        FileNote(
+        FileRecord(
             **file,
             service=document["service"],
             treatment=FileTreatment(document["treatment"]),

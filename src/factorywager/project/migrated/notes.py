@@ -38,7 +38,7 @@ class EntryRecord(NamedTuple):
     expires: str | None = None
 
 
-class FileNote(NamedTuple):
+class FileRecord(NamedTuple):
     """One file: the item of a migration's journal.
 
     Attributes:
@@ -95,18 +95,18 @@ class FileNote(NamedTuple):
         return self.given or "the environment"
 
 
-def _encode(note: FileNote) -> dict[str, Any]:
+def _encode(note: FileRecord) -> dict[str, Any]:
     document = note._asdict() | {"entries": [entry._asdict() for entry in note.entries]}
     del document["folder"], document["batch"], document["manifests"], document["moved"]
     return document
 
 
-def _decode(document: dict[str, Any]) -> FileNote:
+def _decode(document: dict[str, Any]) -> FileRecord:
     entries = tuple(EntryRecord(**entry) for entry in document["entries"])
     document.setdefault("begun", document["after"] is not None)  # not in records of earlier versions
     owner = document.get("owner")
     known = {"treatment": FileTreatment(document["treatment"]), "owner": None if owner is None else tuple(owner)}
-    return FileNote(**document | known | {"entries": entries})
+    return FileRecord(**document | known | {"entries": entries})
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
@@ -124,25 +124,25 @@ MIGRATIONS: Final = JournalKind(
     "migration",
     Codec(FORMAT, _encode, _decode),
     LegacyJournalKind(LEGACY_SERVICE, _open_legacy_records),
-    moved=lambda note, relocate: note._replace(
+    relocate=lambda note, relocate: note._replace(
         path=None if note.path is None else relocate(note.path),
         given=None if note.given is None else relocate(note.given),
     ),
 )
 
 
-def names_imply_folder(files: Sequence[FileNote]) -> bool:
+def names_imply_folder(files: Sequence[FileRecord]) -> bool:
     """Whether a migration's files were all named from the folder in which it was begun."""
     return all(file.path is not None and not os.path.isabs(file.given or "") for file in files)
 
 
-def list_paths(journal: Journal[FileNote]) -> set[str]:
+def list_paths(journal: Journal[FileRecord]) -> set[str]:
     """The files of a migration."""
     return {file.path for file in journal.items if file.path is not None}
 
 
 FOLDER_NAME: Final = "folder"
-"""The name under which a journal keeps `FileNote.folder`."""
+"""The name under which a journal keeps `FileRecord.folder`."""
 
 
 SIDE_FILES_NAME: Final = "beside"
@@ -153,7 +153,7 @@ DECLARED_NAME: Final = "declared"
 """The name under which a journal keeps `MigrationPlan.declared`, with spaces between the variables."""
 
 
-def read_attachment(records: JournalReader[FileNote], journal: Journal[FileNote], name: str) -> Flow[bytes | None]:
+def read_attachment(records: JournalReader[FileRecord], journal: Journal[FileRecord], name: str) -> Flow[bytes | None]:
     """The bytes that a journal keeps under a name."""
     attachment = yield from records.read_saved(journal, name)
     if attachment is None:
@@ -164,7 +164,7 @@ def read_attachment(records: JournalReader[FileNote], journal: Journal[FileNote]
     return raw
 
 
-def read_declared(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[frozenset[str]]:
+def read_declared(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[frozenset[str]]:
     """`MigrationPlan.declared` of a migration."""
     attachment = yield from records.read_saved(journal, DECLARED_NAME)
     if attachment is None:
@@ -173,7 +173,7 @@ def read_declared(records: JournalReader[FileNote], journal: Journal[FileNote]) 
         return frozenset(bytes(view).decode().split())
 
 
-def read_side_files(records: JournalReader[FileNote], journal: Journal[FileNote]) -> Flow[list[ManifestChange]]:
+def read_side_files(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[list[ManifestChange]]:
     """The files that a migration writes beside its own."""
     attachment = yield from records.read_saved(journal, SIDE_FILES_NAME)
     if attachment is None:

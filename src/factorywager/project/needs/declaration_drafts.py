@@ -128,7 +128,7 @@ class DeclarationDrafts:
         references = find_commented_references(source.raw) if self._is_migrated else ()
         commented = [each for each in references if each.key not in present]
         for found in sorted([*source.found, *commented], key=lambda each: each.line or 0):
-            name = found.beside or found.key
+            name = found.label or found.key
             if not is_declarable(name):
                 continue
             draft = self._record_occurrence(name, f"{source.given}:{found.line}" if found.line else str(source.given))
@@ -147,7 +147,7 @@ class DeclarationDrafts:
 
     def _add_value(self, draft: VariableDraft, found: FoundValue, file: str, *, example: bool) -> None:
         """Record a plaintext value."""
-        name = found.beside or found.key
+        name = found.label or found.key
         if file == _BASE_FILE:
             draft.setting_files.add(_BASE_FILE)
         elif not example and parse_profile(file):
@@ -158,7 +158,7 @@ class DeclarationDrafts:
         if proposed is not None:
             draft.types.append(proposed)
         judgement = judge_value(name, found.value, secret=found.secret, example=example)
-        if judgement.stays and "{{" in found.value and classify_name(name, "") is not True:
+        if judgement.must_stay and "{{" in found.value and classify_name(name, "") is not True:
             without_template = judge_value(
                 name, re.sub(r"\{\{[^{}]*\}\}", "", found.value)
             )  # loaders pass {{…}} on as text
@@ -167,8 +167,8 @@ class DeclarationDrafts:
             draft.is_secret.append(True)
         elif judgement.why_not == "configuration" or judgement.why_not.startswith("public"):
             draft.is_secret.append(False)
-        draft.is_replaced |= judgement.stays and not example
-        if not example and found.value and judgement.why_not != PLACEHOLDER and not judgement.stays:
+        draft.is_replaced |= judgement.must_stay and not example
+        if not example and found.value and judgement.why_not != PLACEHOLDER and not judgement.must_stay:
             draft.files_with_value.add(file)
             if judgement.suspicion is not None:
                 self._in_use.append(file)

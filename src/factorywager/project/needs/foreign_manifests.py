@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ...errors import CorruptError
 from ...model.named_tuple import NamedTuple
-from ..manifest.tree import ValueTree, parse_manifest
+from ..manifest.tree import ManifestTree, parse_manifest
 from .env_reads.env_read import VARIABLE_NAME
 
 SECRETSPEC: Final = "secretspec.toml"
@@ -156,9 +156,9 @@ def _convert_fnox(entry: Mapping[str, Any]) -> dict[str, Any]:
     return keys
 
 
-def _parse_toml(raw: bytes, file: str) -> ValueTree:
+def _parse_toml(raw: bytes, file: str) -> ManifestTree:
     tree = parse_manifest(raw, file)
-    if not isinstance(tree, ValueTree):
+    if not isinstance(tree, ManifestTree):
         raise CorruptError(str(tree), hint="fix the file, or choose which files to read (sources=)")
     return tree
 

@@ -57,7 +57,7 @@ class InitialManifest(NamedTuple):
     has_team: bool = False
 
     @property
-    def unshared(self) -> list[str]:
+    def local_settings(self) -> list[str]:
         """The variables that are not secrets, and whose values only this folder's own files have."""
         return [
             name
@@ -114,9 +114,9 @@ def reject_existing_manifest(directory: str) -> None:
     reject_other_branch(directory)
     existing = find_manifest_in(directory)
     if existing is not None:
-        table = f"a [{'.'.join(existing.below)}] table in " if existing.below else ""
+        table = f"a [{'.'.join(existing.parent_tables)}] table in " if existing.parent_tables else ""
         raise ConflictError(
-            f"{directory} already has {table}{PYPROJECT if existing.below else MANIFEST_NAME}",
+            f"{directory} already has {table}{PYPROJECT if existing.parent_tables else MANIFEST_NAME}",
             hint="run `fw project add NAME` to declare a variable, or `fw check --code` to find undeclared ones",
         )
 

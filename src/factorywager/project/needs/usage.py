@@ -15,7 +15,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link
 from ...system.files.reading import read_regular_file
-from ..exclusions import FWIGNORE, GITIGNORE, ScanRules
+from ..exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..manifest.compiled import Manifest
 from ..manifest.composing import list_inputs
@@ -68,7 +68,7 @@ def find_env_reads(
     """
     count = 0
     skipped: set[str] = set()  # several Compose files may include the same one
-    rules = ScanRules((), (GITIGNORE, FWIGNORE))
+    rules = ExclusionRules((), (GITIGNORE, FWIGNORE))
     rules.set_root(directory)
     pending = [(directory, "")]
     while pending:

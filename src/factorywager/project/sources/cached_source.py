@@ -24,11 +24,11 @@ class CachedSource:
         writes: whether new values are kept; a mere check of a project changes nothing.
     """
 
-    waits = True
+    may_block = True
 
     def __init__(self, source: Source, operations: Operations, service: str, seconds: float, *, writes: bool) -> None:
         self.name = source.name
-        self.one_by_one = source.one_by_one
+        self.is_expensive = source.is_expensive
         self.is_text = source.is_text
         self._source = source
         self._operations = operations

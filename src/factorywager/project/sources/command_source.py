@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 class CommandSource:
     """A program for each value: ``{name}`` in its arguments is the entry's name.  No output means no value."""
 
-    waits = is_text = False
-    one_by_one = True
+    may_block = is_text = False
+    is_expensive = True
 
     def __init__(self, name: str, argv: Sequence[str], programs: ProjectCommandRunner) -> None:
         self.name = name

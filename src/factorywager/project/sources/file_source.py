@@ -28,8 +28,8 @@ class FileSource:
         identity: finds the key that opens the file if it is encrypted; also returns the place that was searched.
     """
 
-    waits = is_text = True
-    one_by_one = False
+    may_block = is_text = True
+    is_expensive = False
 
     def __init__(
         self,

@@ -12,7 +12,7 @@ from ...errors import FactoryWagerError
 from ...flow import Flow
 from ...model import Secret
 from ...operations import Operations
-from ...stores.forwarded.protocol import name_variables_service
+from ...stores.forwarded.protocol import format_variables_service
 from ..manifest.compiled import Declaration, Manifest
 
 
@@ -22,7 +22,7 @@ def read_forwarded(
     """Return the forwarded values by variable, and the declarations that still need a search. Takes one request."""
     names = [each.variable for each in declarations if not _is_overridden(manifest, each, environment)]
     try:
-        found = yield from operations.get_readable(name_variables_service(manifest.services), names)
+        found = yield from operations.get_readable(format_variables_service(manifest.services), names)
     except FactoryWagerError:  # the search reports it for each variable that depends on the store
         return {}, list(declarations)
     values = dict(found.items())

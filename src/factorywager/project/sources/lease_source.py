@@ -30,8 +30,8 @@ class LeaseSource:
         auth: the credentials that its issuer asks for.
     """
 
-    waits = is_text = False
-    one_by_one = True
+    may_block = is_text = False
+    is_expensive = True
 
     def __init__(
         self, name: str, lease: LeaseRecord, leases: LeaseProvider | None, allowed: Callable[[], bool], auth: AuthLookup

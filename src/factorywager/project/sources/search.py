@@ -46,7 +46,9 @@ class ChainLookup:
         place = source.place(self.declaration)
         failure = answer.failures.get(name)
         if failure is not None:
-            if failure.is_protected or not item.goes_on:  # a protected secret has a value, so no other may replace it
+            if (
+                failure.is_protected or not item.continues_on_failure
+            ):  # a protected secret has a value, so no other may replace it
                 self.failure, self.place, self.source = failure, place, source
                 return
             self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")
@@ -110,18 +112,18 @@ class ChainSearch:
                     break
                 lookup.apply_answer(self._sources[name], answer)
         # prompts and programs come last: for values that no other source has
-        cheap = {name: wanted for name, wanted in pending.items() if not self._sources[name].one_by_one}
+        cheap = {name: wanted for name, wanted in pending.items() if not self._sources[name].is_expensive}
         return cheap or dict(list(pending.items())[:1])
 
     def _ask(self, pending: Mapping[str, Sequence[Declaration]], lookups: Sequence[ChainLookup]) -> Flow[None]:
         query = [_SourceQuery(self._sources[name], wanted) for name, wanted in pending.items()]
         query = [
-            each if each.source.one_by_one else _SourceQuery(each.source, _list_pending_for(each.source, lookups))
+            each if each.source.is_expensive else _SourceQuery(each.source, _list_pending_for(each.source, lookups))
             for each in query
         ]
-        slow = [each for each in query if each.source.waits]
+        slow = [each for each in query if each.source.may_block]
         for each in query:
-            if not each.source.waits or len(slow) == 1:
+            if not each.source.may_block or len(slow) == 1:
                 self._record_answer(each, (yield from self._read(each)))
         if len(slow) > 1:
             from ...flow.gather import Gather

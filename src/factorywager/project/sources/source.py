@@ -51,15 +51,16 @@ class Source(Protocol):
 
     Attributes:
         name: its name in the manifest.
-        waits: whether it waits for something outside of this process, so that it is asked beside others.
-        one_by_one: whether each value costs something (a person's time, a program), so that it is only asked for values
+        may_block: whether it waits for something outside of this process, so that it is asked beside others.
+        is_expensive: whether each value costs something (a person's time, a program), so that it is only asked for
+        values
             that no earlier source has.
         is_text: whether its values are texts that a person wrote, in which references may stand anywhere.
     """
 
     name: str
-    waits: bool
-    one_by_one: bool
+    may_block: bool
+    is_expensive: bool
     is_text: bool
 
     def place(self, declaration: Declaration) -> str:
@@ -78,7 +79,7 @@ class Source(Protocol):
 class EnvironmentSource:
     """Environment variables; an empty one is an empty value, and not a missing one."""
 
-    waits = one_by_one = False
+    may_block = is_expensive = False
     is_text = True
 
     def __init__(self, name: str, prefix: str, environment: Mapping[str, str]) -> None:
@@ -114,7 +115,7 @@ class EnvironmentSource:
 class AbsentSource:
     """A file that is not there."""
 
-    waits = one_by_one = is_text = False
+    may_block = is_expensive = is_text = False
 
     def __init__(self, name: str, path: str) -> None:
         self.name = name
@@ -131,7 +132,7 @@ class AbsentSource:
 class FailedSource:
     """A source that cannot be opened: its provider is not installed, its file may not be read."""
 
-    waits = one_by_one = is_text = False
+    may_block = is_expensive = is_text = False
 
     def __init__(self, name: str, error: FactoryWagerError) -> None:
         self.name = name
@@ -153,8 +154,8 @@ class PromptSource:
         why_not: the reason for that, as a clause.
     """
 
-    waits = is_text = False
-    one_by_one = True
+    may_block = is_text = False
+    is_expensive = True
 
     def __init__(self, name: str, ask: Callable[[Declaration], Secret] | None, why_not: str) -> None:
         self.name = name

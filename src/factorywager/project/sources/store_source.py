@@ -39,8 +39,8 @@ class StoreSource:
         may_reach: whether the project may have entries of a service that is not its own.
     """
 
-    waits = True
-    one_by_one = is_text = False
+    may_block = True
+    is_expensive = is_text = False
 
     def __init__(
         self,

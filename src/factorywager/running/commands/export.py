@@ -167,9 +167,11 @@ def _begin_delivery(session: Session, options: Options, selection: VariableSelec
         return None
     from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
 
-    admits = make_name_filter(manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None)
+    may_deliver = make_name_filter(
+        manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None
+    )
     request = DeliveryRequest(
-        resolver.environment, session.output.warning, named=only, admits=admits, callers_first=False
+        resolver.environment, session.output.warning, requested=only, may_deliver=may_deliver, callers_first=False
     )
     return DotenvDelivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
 

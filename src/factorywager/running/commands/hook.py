@@ -253,9 +253,9 @@ def _resolve_shell_values(
             from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
             from ..run_notes import mention_once
 
-            admits = make_name_filter(manifest, found, (), (), is_scoped=False)
+            may_deliver = make_name_filter(manifest, found, (), (), is_scoped=False)
             request = DeliveryRequest(
-                own_variables, notes.append, (), level, (), admits, callers_first=False, is_hook=True
+                own_variables, notes.append, (), level, (), may_deliver, callers_first=False, is_hook=True
             )
             mention = partial(mention_once, session.output)
             delivery = DotenvDelivery(resolver, request._replace(advise=notes.append, mention=mention, may_edit=True))

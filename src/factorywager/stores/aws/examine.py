@@ -22,7 +22,7 @@ def examine(session: AwsSession, profile: str, action: str, terms: Terms) -> Flo
         return []
     try:
         access: AwsAccess = yield from session.identity.access(terms)
-        response = yield from session.ask(action, {"MaxResults": 1}, terms)
+        response = yield from session.request(action, {"MaxResults": 1}, terms)
         if not response.ok:
             raise session.error(response, action)
     except FactoryWagerError as error:

@@ -30,7 +30,7 @@ class FormClient:
         self._client = client
         self._quiet = Throttle()
 
-    def ask(
+    def request(
         self, access: AwsAccess, parameters: Mapping[str, str], deadline: Deadline, *, repeats: bool
     ) -> Flow[RestResponse]:
         """Send a request with retries. The response's body has the XML as ``text``, and AWS's time as ``now``.

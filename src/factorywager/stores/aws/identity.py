@@ -88,7 +88,7 @@ class AwsIdentity:
     def __init__(self, profile: str, service: AwsService) -> None:
         self._profile = profile
         self._service = service
-        self.client = HttpClient(thorough=True)
+        self.client = HttpClient(like_requests=True)
         self._cached_login = CachedLogin("the AWS login", _LOGIN_TTL, self._log_in)
         self._roles: RoleSessions | None = None
         self.forget()

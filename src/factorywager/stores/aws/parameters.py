@@ -232,7 +232,7 @@ class ParameterStore(RestoreByRewriteMixin):
 
     def _request(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
-        response = yield from self._session.ask(action, params, terms)
+        response = yield from self._session.request(action, params, terms)
         if response.ok or response.kind in _ABSENT or response.kind == _ALREADY_EXISTS:
             return response
         raise self._session.error(response, action)

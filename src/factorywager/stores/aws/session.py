@@ -41,7 +41,7 @@ class AwsSession:
         """Close the connections, and forget the credentials."""
         self._rest.close()
 
-    def ask(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
+    def request(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request with retries, and return the final response.
 
         Args:
@@ -54,9 +54,9 @@ class AwsSession:
         """
         target = f"{self._service.target}.{action}"
         access = yield from self.identity.access(terms)
-        response = yield from self._rest.ask("POST", "/", terms, params, target)
+        response = yield from self._rest.request("POST", "/", terms, params, target)
         if response.kind in EXPIRED_SESSION_ERRORS and (yield from self.identity.discard_session(access, terms)):
-            retried = yield from self._rest.ask("POST", "/", terms, params, target)
+            retried = yield from self._rest.request("POST", "/", terms, params, target)
             return retried._replace(maybe_applied=retried.maybe_applied or response.maybe_applied)
         return response
 

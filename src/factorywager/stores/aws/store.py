@@ -77,7 +77,7 @@ class AwsStore(ConcurrentBulkMixin):
             if len(secret) > MAX_NAME_LENGTH:
                 continue
             params = {"SecretId": secret, "VersionStage": _CURRENT}
-            response = yield from self._session.ask("GetSecretValue", params, terms)
+            response = yield from self._session.request("GetSecretValue", params, terms)
             response = yield from self._ensure_fresh(ref, secret, response, terms)
             if response.ok:
                 return Secret(extract_value(response.body))
@@ -97,7 +97,7 @@ class AwsStore(ConcurrentBulkMixin):
                 terms.deadline,
                 "AWS accepted the write but is still returning older data; try again in a moment",
             )
-            by_version = yield from self._session.ask(
+            by_version = yield from self._session.request(
                 "GetSecretValue", {"SecretId": secret, "VersionId": written}, terms
             )
             if by_version.ok and _CURRENT in by_version.body.get("VersionStages", ()):
@@ -167,7 +167,7 @@ class AwsStore(ConcurrentBulkMixin):
         found: dict[str, Secret] = {}
         for at in range(0, len(secrets), _BATCH):
             batch = secrets[at : at + _BATCH]
-            response = yield from self._session.ask("BatchGetSecretValue", {"SecretIdList": batch}, terms)
+            response = yield from self._session.request("BatchGetSecretValue", {"SecretIdList": batch}, terms)
             for entry in response.body.get("SecretValues", ()):
                 name = wanted[entry["Name"]]
                 if self._latest.get(Ref(service, name)) in (None, entry.get("VersionId")):
@@ -235,9 +235,9 @@ class AwsStore(ConcurrentBulkMixin):
         stage = f"factorywager-{token}"
         yield from self._request("PutSecretValue", {"SecretId": secret, "VersionStages": [stage], **params}, terms)
         move = {"SecretId": secret, "VersionStage": _CURRENT, "MoveToVersionId": token, "RemoveFromVersionId": version}
-        moved = yield from self._session.ask("UpdateSecretVersionStage", move, terms)
+        moved = yield from self._session.request("UpdateSecretVersionStage", move, terms)
         unmark = {"SecretId": secret, "VersionStage": stage, "RemoveFromVersionId": token}
-        yield from self._session.ask("UpdateSecretVersionStage", unmark, terms)
+        yield from self._session.request("UpdateSecretVersionStage", unmark, terms)
         if moved.kind == "InvalidParameterException" and not moved.maybe_applied:
             raise revised(self.name, ref)
         if not moved.ok:
@@ -249,7 +249,7 @@ class AwsStore(ConcurrentBulkMixin):
 
     def _request(self, action: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found"."""
-        response = yield from self._session.ask(action, params, terms)
+        response = yield from self._session.request(action, params, terms)
         if response.ok or is_absent(response):
             return response
         raise self._session.error(response, action)
@@ -259,7 +259,7 @@ class AwsStore(ConcurrentBulkMixin):
         encoded = encode_secret_name(ref)
         for secret in list_name_spellings(ref):
             if secret != encoded and len(secret) <= MAX_NAME_LENGTH:  # AWS may have created it with this name
-                response = yield from self._session.ask("DescribeSecret", {"SecretId": secret}, terms)
+                response = yield from self._session.request("DescribeSecret", {"SecretId": secret}, terms)
                 if response.ok:
                     return secret
         return encoded if len(encoded) <= MAX_NAME_LENGTH else None
@@ -283,7 +283,7 @@ class AwsStore(ConcurrentBulkMixin):
             and _find_current_version(response.body) != written
             and "DeletedDate" not in response.body
         ):
-            by_version = yield from self._session.ask(
+            by_version = yield from self._session.request(
                 "GetSecretValue", {"SecretId": secret, "VersionId": written}, terms
             )
             if by_version.ok and _CURRENT in by_version.body.get("VersionStages", ()):  # the description is stale
@@ -319,7 +319,7 @@ class AwsStore(ConcurrentBulkMixin):
 
     def _create_secret(self, secret: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         """Create a secret. The response is not ``ok`` if its name is taken."""
-        response = yield from self._session.ask("CreateSecret", {"Name": secret, **params}, terms)
+        response = yield from self._session.request("CreateSecret", {"Name": secret, **params}, terms)
         if response.ok or is_deleted(response) or response.kind == "ResourceExistsException":
             return response
         raise self._session.error(response, "CreateSecret")

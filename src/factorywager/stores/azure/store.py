@@ -169,7 +169,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
         The result is empty if the identity may write but not read.
         """
-        response = yield from self._api.ask("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
+        response = yield from self._api.request("GET", f"/secrets/{encode_secret_name(ref)}?{_VERSION}", terms)
         found = response.body
         if response.kind == "SecretDisabled":
             found = next(reversed((yield from self._versions(ref, terms))), {})
@@ -208,7 +208,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None
     ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and a conflict with a soft-deleted secret."""
-        response = yield from self._api.ask(method, path, terms, body)
+        response = yield from self._api.request(method, path, terms, body)
         if response.ok or is_absent(response) or is_deleted(response):
             return response
         raise translate(response)

@@ -68,5 +68,5 @@ translate: Final = ServiceErrors(
             "run `az keyvault secret recover` to restore it",
         ),
     },
-    refused="check the Key Vault's diagnostic logs for the reason",
+    rejected_hint="check the Key Vault's diagnostic logs for the reason",
 )

@@ -99,7 +99,7 @@ class CommandStore:
         if not done.status:
             return done
         missing = self._commands.missing
-        if missing is not None and missing.casefold() in done.complaint.casefold():
+        if missing is not None and missing.casefold() in done.error_line.casefold():
             return None
         raise PlatformError(f"{argv[0]} exited with status {done.status}", hint=_RUN_MANUALLY_HINT)
 

@@ -80,7 +80,9 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         offset, size = 0, _PAGE
         while True:
             query = f"?limit={size}&offset={offset}" if size else ""
-            response = yield from self._api.ask("GET", f"/resources/{self._identity.account()}/variable{query}", terms)
+            response = yield from self._api.request(
+                "GET", f"/resources/{self._identity.account()}/variable{query}", terms
+            )
             if response.status == 422 and size == _PAGE:  # the server's limit is lower; use its default
                 size = 0
                 continue
@@ -126,7 +128,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found", which may also mean "not visible"."""
         path = f"/{kind}/{self._identity.account()}/variable{rest}"
-        response = yield from self._api.ask(method, path, terms, body)
+        response = yield from self._api.request(method, path, terms, body)
         if response.ok or is_absent_or_hidden(response):
             return response
         raise translate(response)

@@ -42,5 +42,5 @@ translate: Final = ServiceErrors(
         ),
         413: (TooLongError, "value too long for Conjur", "keep the data in an encrypted file and store only its key"),
     },
-    refused="check the server's log for the reason; for example, Conjur rejects a value that is only whitespace",
+    rejected_hint="check the server's log for the reason; for example, Conjur rejects a value that is only whitespace",
 )

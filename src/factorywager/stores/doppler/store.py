@@ -102,7 +102,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
             change["originalValue"] = before["raw"]
         if text is None:
             change["shouldDelete"] = True
-        response = yield from self._api.ask("POST", self._path("/secrets"), terms, {"change_requests": [change]})
+        response = yield from self._api.request("POST", self._path("/secrets"), terms, {"change_requests": [change]})
         current = (yield from self._values(terms, {"secrets": secret})).get(secret)
         state = yield from self._compute_revision(current, terms)
         if (None if state is None else (current or {}).get("raw")) == text:  # also after an answer that got lost
@@ -141,7 +141,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
         query: Mapping[str, str] | None = None,
         body: Mapping[str, Any] | None = None,
     ) -> Flow[RestResponse]:
-        response = yield from self._api.ask(method, self._path(path, query), terms, body)
+        response = yield from self._api.request(method, self._path(path, query), terms, body)
         if not response.ok:
             raise translate(response)
         return response

@@ -34,6 +34,6 @@ translate: Final = ServiceErrors(
             "run `doppler configs` to see the available configs",
         ),
     },
-    refused="run `doppler secrets set` with the same token to see why",
+    rejected_hint="run `doppler secrets set` with the same token to see why",
     unavailable_hint="try again later, or run `doppler secrets` for details",
 )

@@ -28,7 +28,7 @@ class VersionError(ValueError):
     """The other side uses a different version of the protocol."""
 
 
-def name_variables_service(services: Sequence[str]) -> str:
+def format_variables_service(services: Sequence[str]) -> str:
     """Return the service that holds the variables of a project with these services, which include its profiles."""
     return VARIABLES + ",".join(services)
 

@@ -278,7 +278,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | None = None
     ) -> Flow[RestResponse]:
         """Send a request. Raises for every error except "not found" and "already exists"."""
-        response = yield from self._api.ask(method, path, terms, body)
+        response = yield from self._api.request(method, path, terms, body)
         if response.ok or is_absent(response) or response.kind == "ALREADY_EXISTS":
             return response
         raise translate(response)

@@ -36,5 +36,5 @@ translate: Final = ServiceErrors(
             "ask for the role secretmanager.secretAccessor (to read) or secretmanager.admin (to write)",
         ),
     },
-    refused="check the project's audit logs for the reason",
+    rejected_hint="check the project's audit logs for the reason",
 )

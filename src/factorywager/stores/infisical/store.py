@@ -219,8 +219,8 @@ class InfisicalStore(RestStore, BatchWriteMixin):
 
     def _send(self, method: str, path: str, parameters: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
         if method == "GET":
-            return self._api.ask(method, f"{path}?{urlencode(parameters)}", terms)
-        return self._api.ask(method, path, terms, parameters)
+            return self._api.request(method, f"{path}?{urlencode(parameters)}", terms)
+        return self._api.request(method, path, terms, parameters)
 
 
 def _format_revision(entry: Mapping[str, Any]) -> str:

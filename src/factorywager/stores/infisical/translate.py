@@ -48,5 +48,5 @@ translate: Final = ServiceErrors(
             "specify the store as infisical://PROJECT/ENVIRONMENT/FOLDER",
         ),
     },
-    refused="check whether the project requires upper-case names, or see its audit logs",
+    rejected_hint="check whether the project requires upper-case names, or see its audit logs",
 )

@@ -177,7 +177,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     # --- the server ---------------------------------------------------------------------------
 
     def _find_vault(self, terms: Terms) -> Flow[str]:
-        response = yield from self._api.ask("GET", "/vaults", terms)
+        response = yield from self._api.request("GET", "/vaults", terms)
         if not response.ok:
             raise translate(response)
         vaults = response.body.get("all") or ()
@@ -198,7 +198,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     ) -> Flow[RestResponse]:
         """Send a request about the vault. Raises for every error except "not found"."""
         vault = yield from self._vault.get(terms)
-        response = yield from self._api.ask(method, f"/vaults/{vault}{path}", terms, body)
+        response = yield from self._api.request(method, f"/vaults/{vault}{path}", terms, body)
         if response.ok or is_absent(response):
             return response
         raise translate(response)

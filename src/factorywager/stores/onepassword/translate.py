@@ -67,5 +67,5 @@ translate: Final = ServiceErrors(
             "keep the data in an encrypted file and store only its key",
         ),
     },
-    refused="check the Connect server's log for the reason",
+    rejected_hint="check the Connect server's log for the reason",
 )

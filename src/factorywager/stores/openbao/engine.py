@@ -96,7 +96,7 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
     def _request(self, path: str, terms: Terms) -> Flow[OpenBaoResponse]:
         """Send a GET request. Raises for every error except "not found"."""
-        response = yield from self._session.ask("GET", path, terms)
+        response = yield from self._session.request("GET", path, terms)
         if response.absent:
             yield from self._session.check_engine(self.version, terms)
         elif not response.ok:

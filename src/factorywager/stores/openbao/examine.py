@@ -19,10 +19,10 @@ def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> 
     findings: list[Diagnosis] = []
     try:
         location = session.access.place
-        health = yield from session.ask("GET", "sys/seal-status", terms, token=None)
+        health = yield from session.request("GET", "sys/seal-status", terms, token=None)
         detail = f"connected to {', '.join(location.nodes)}, version {health.body.get('version')}"
         findings.append(Diagnosis("ok", "server", detail))
-        token = yield from session.ask("GET", "auth/token/lookup-self", terms)
+        token = yield from session.request("GET", "auth/token/lookup-self", terms)
         ttl = token.data.get("ttl")
         findings.append(Diagnosis("ok", "token", f"valid for {ttl} s" if ttl else "valid, never expires"))
         yield from session.check_engine(version, terms)

@@ -48,7 +48,7 @@ class OpenBaoSession:
         self._environment = environment
         self._access: OpenBaoAccess | None = None
         self._identity = OpenBaoIdentity(
-            lambda path, body, terms, token: self.ask("POST", path, terms, body, token=token),
+            lambda path, body, terms, token: self.request("POST", path, terms, body, token=token),
             lambda: self.access.address,
             environment,
             login,
@@ -81,7 +81,7 @@ class OpenBaoSession:
 
     # --- requests ---------------------------------------------------------------------------------
 
-    def ask(
+    def request(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
     ) -> Flow[OpenBaoResponse]:
         """Send an idempotent request, and retry it until a server gives a final response.
@@ -216,7 +216,7 @@ class OpenBaoSession:
     def find_version(self, terms: Terms) -> Flow[str | None]:
         """The version of the KV engine at the mount; ``None`` if there is none, or the server does not tell."""
         if self._version is None:
-            response = self._engine = self._engine or (yield from self.ask("GET", self._mount_info_path, terms))
+            response = self._engine = self._engine or (yield from self.request("GET", self._mount_info_path, terms))
             mount, path = f"{self.access.place.mount}/", response.data.get("path")
             # NAMESPACE/MOUNT is reported without its namespace, and MOUNT/FOLDER without its folder
             is_mount = mount == path or (mount.endswith(f"/{path}") and not mount.startswith(str(path)))

@@ -109,7 +109,7 @@ class OpenBaoStore(OpenBaoEngine):
         path = self._url("metadata", encode_path(ref))
         others = (yield from self._request(path, terms)).data.get("custom_metadata") or {}
         body = json.dumps({"custom_metadata": {**others, _OWNER_KEY: owner}}).encode()
-        response = yield from self._session.ask("POST", path, terms, body)
+        response = yield from self._session.request("POST", path, terms, body)
         if not response.ok:
             raise translate(response)
 
@@ -122,7 +122,7 @@ class OpenBaoStore(OpenBaoEngine):
             encoded = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
             paths = {f"{mount}/{part}/{path}": name for name, path in encoded.items() for part in parts}
             body = json.dumps({"paths": list(paths)}).encode()
-            response = yield from self._session.ask("POST", "sys/capabilities-self", terms, body)
+            response = yield from self._session.request("POST", "sys/capabilities-self", terms, body)
             allowed = response.data if response.ok else {}
             found += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
         return {*found}
@@ -160,7 +160,7 @@ class OpenBaoStore(OpenBaoEngine):
         yield from self._change(ref, terms, lambda _: previous.fields)
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
-        response = yield from self._session.ask("DELETE", self._url("metadata", encode_path(ref)), terms)
+        response = yield from self._session.request("DELETE", self._url("metadata", encode_path(ref)), terms)
         if not response.ok:
             raise translate(response)
 
@@ -232,7 +232,7 @@ class OpenBaoStore(OpenBaoEngine):
         last = ""
         while True:
             query = f"?list=true&limit={_PAGE}&after={quote_path(last)}"
-            response = yield from self._session.ask("GET", self._url("detailed-metadata", folder) + query, terms)
+            response = yield from self._session.request("GET", self._url("detailed-metadata", folder) + query, terms)
             page = response.data.get("key_info") if response.ok else None
             if not isinstance(page, dict):
                 break

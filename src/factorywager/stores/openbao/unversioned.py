@@ -66,7 +66,7 @@ class UnversionedStore(OpenBaoEngine):
         return None if response.absent else response.data
 
     def _change(self, method: str, ref: Ref, terms: Terms, body: bytes | None = None) -> Flow[None]:
-        response = yield from self._session.ask(method, self._url(encode_path(ref)), terms, body)
+        response = yield from self._session.request(method, self._url(encode_path(ref)), terms, body)
         if not response.ok:
             raise translate(response)
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from ...errors import PlatformError, TooLongError, UnavailableError
-from ...flow import Deadline, Flow, Inside, Lock
+from ...flow import Deadline, Flow, Lock, ReentryGuard
 from ...model import Ref, Secret
 from ...system.bus.connection import Bus
 from ...system.bus.opening import batch_first_calls
@@ -148,7 +148,7 @@ class KeyringConnections:
         self._lock = Lock("the connection to the keyring")
         self._blocking: KeyringConnection | None = None
         self._by_loop: dict[AbstractEventLoop, KeyringConnection] = {}
-        self.reentrancy_guard = Inside("the keyring")
+        self.reentrancy_guard = ReentryGuard("the keyring")
 
     @classmethod
     def shared(cls, user: object) -> KeyringConnections:
@@ -255,7 +255,7 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
         replies: list[IncomingMessage] = []
         try:
             for calls in batch_first_calls(first):
-                replies += yield BusCall(bus, calls, deadline, meanwhile=lambda: handshake.public_key)
+                replies += yield BusCall(bus, calls, deadline, while_waiting=lambda: handshake.public_key)
         except UnavailableError:
             raise bus.make_rejection_error() from None
         for call, reply in zip(first, replies, strict=True):
@@ -284,7 +284,7 @@ def _open_session(
         ValueError: the daemon's public key is not one, or four handshakes ended with a doubtful key.
     """
     second = [api.open_session(handshake.public_key), api.owner_process()]
-    opened, process = yield BusCall(bus, second, deadline, meanwhile=load_ciphers)
+    opened, process = yield BusCall(bus, second, deadline, while_waiting=load_ciphers)
     handshakes = 1
     while True:
         session, public_key = api.parse_open_session(check_reply(opened))

@@ -77,7 +77,7 @@ def run_conversation(
 ) -> Flow[T]:
     """Run ``act`` on a usable connection, and retry it according to `RETRIES`."""
     loop: AbstractEventLoop | None = yield CURRENT_LOOP
-    with connections.reentrancy_guard.once() if loop is None else _NO_GUARD:
+    with connections.reentrancy_guard.thread_lock() if loop is None else _NO_GUARD:
         reconnects = 0
         vanished_count = 0
         while True:

@@ -47,7 +47,7 @@ class ItemWatch:
             lambda signal: (
                 (api.is_item_signal(signal) and dbus.sender(signal) == connection.owner) or api.is_owner_change(signal)
             ),
-            vital=False,  # an unread watch must not end the others' connection
+            closes_on_overflow=False,  # an unread watch must not end the others' connection
         )
         watch = cls(connection, service, subscription)
         try:

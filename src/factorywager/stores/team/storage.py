@@ -99,7 +99,7 @@ def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
     try:
         while os.name != "nt" and os.path.exists(file):
             with ExitStack() as found:
-                latest = yield from acquire(file, makes=False)
+                latest = yield from acquire(file, create=False)
                 found.callback(latest.close)
                 if latest.is_current:
                     locks.push(found.pop_all())

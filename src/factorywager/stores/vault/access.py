@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
-from ...flow import Deadline, Flow, Lock, OneAtATime, Work, forks
+from ...flow import Deadline, Flow, Lock, NonReentrantMutex, Work, forks
 from ...flow.fork_guard import fork_guard
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
@@ -61,7 +61,7 @@ class VaultAccess:
         self._open_count = 0
         self._checked_generation = ""  # the generation whose copy was looked for
         self._header_needing_copy: VaultHeader | None = None
-        self._lock = OneAtATime("the vault")
+        self._lock = NonReentrantMutex("the vault")
         self._opening = Lock("the vault, which another thread is opening,")
 
     @property

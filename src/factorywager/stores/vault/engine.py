@@ -258,7 +258,7 @@ class BusyHandler:
 
         # soon, because a commit takes less than a millisecond, and not all processes at the same moment
         pause = min(_MAX_BACKOFF, 0.0002 * (attempts + 1)) * (0.5 + random.random())  # noqa: S311
-        if not (self.allows_fork and fork_guard.outermost):
+        if not (self.allows_fork and fork_guard.is_outermost):
             time.sleep(pause)
             return True
         process = os.getpid()

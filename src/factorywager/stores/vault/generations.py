@@ -265,7 +265,7 @@ def _rebuild(
     for name in (old_header.database, f"vault-{old_header.generation}.key", header_copies.format_copy_name(old_header)):
         header_copies.set_aside(home, name)
     home.remove(old_header.generation)
-    return saved._replace(aside=header_copies.find_damaged_folder(home))
+    return saved._replace(damaged_folder=header_copies.find_damaged_folder(home))
 
 
 def _dry_run_repair(

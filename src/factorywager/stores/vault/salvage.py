@@ -46,13 +46,13 @@ class RepairResult(NamedTuple):
     Attributes:
         entries: how many have their value.
         pages: how many are damaged, so that entries of which nothing else is left cannot be named.
-        aside: the folder that has the damaged files now; ``None`` if nothing had to be moved.
+        damaged_folder: the folder that has the damaged files now; ``None`` if nothing had to be moved.
     """
 
     entries: int
     lost: Sequence[LostValue] = ()
     pages: int = 0
-    aside: str | None = None
+    damaged_folder: str | None = None
 
 
 class PageFile:

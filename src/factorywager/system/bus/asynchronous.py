@@ -55,15 +55,15 @@ class AsyncBus(Bus):
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
-        meanwhile: Callable[[], object] | None = None,
+        while_waiting: Callable[[], object] | None = None,
         arrived: list[IncomingMessage | None] | None = None,
     ) -> list[IncomingMessage]:
         if not self.accepts(len(calls)):
             await self.wait_for_turn(len(calls), deadline)
         exchange = self.send(calls)
         try:
-            if meanwhile is not None:
-                meanwhile()
+            if while_waiting is not None:
+                while_waiting()
             if not exchange.settled:
                 settled = Wakeup(self._loop)
                 exchange.on_settled = settled.wake

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import StoreError
-from ...flow import Deadline, Inside, blocking
+from ...flow import Deadline, ReentryGuard, blocking
 from .connection import (
     NO_ANSWER,
     Bus,
@@ -46,7 +46,7 @@ class BlockingBus(Bus):
         self._state = threading.Condition(self._lock)
         self._reading = False  # whether a thread is reading for all
         self._others = 0  # threads that wait meanwhile
-        self._inside = Inside("the connection to the session bus")
+        self._reentry_guard = ReentryGuard("the connection to the session bus")
 
     @classmethod
     def connect(cls, deadline: Deadline) -> BlockingBus:
@@ -57,14 +57,14 @@ class BlockingBus(Bus):
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
-        meanwhile: Callable[[], object] | None = None,
+        while_waiting: Callable[[], object] | None = None,
         arrived: list[IncomingMessage | None] | None = None,
     ) -> list[IncomingMessage]:
-        with self._inside.once():
+        with self._reentry_guard.thread_lock():
             exchange = self._send(calls, deadline)
             try:
-                if meanwhile is not None:
-                    meanwhile()
+                if while_waiting is not None:
+                    while_waiting()
                 self._read_until(lambda: exchange.settled, deadline)
             finally:
                 self.router.forget(exchange)
@@ -98,7 +98,7 @@ class BlockingBus(Bus):
     def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         if self.inherited:
             raise make_forked_error()
-        with self._inside.once():
+        with self._reentry_guard.thread_lock():
             self._read_until(lambda: subscription.ready, deadline)
         return subscription.take()
 
@@ -113,7 +113,7 @@ class BlockingBus(Bus):
 
     def post(self, call: MethodCall) -> None:
         if (
-            self.inherited or self._inside.here
+            self.inherited or self._reentry_guard.is_entered
         ):  # here: a collected object's `close`, in the middle of this thread's call
             return
         if not self._writing.acquire(timeout=_SECONDS_TO_POST):

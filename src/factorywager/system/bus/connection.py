@@ -98,10 +98,10 @@ class Bus(ABC):
         self,
         calls: Sequence[MethodCall],
         deadline: Deadline,
-        meanwhile: Callable[[], object] | None = None,
+        while_waiting: Callable[[], object] | None = None,
         arrived: list[IncomingMessage | None] | None = None,
     ) -> Any:
-        """Send ``calls`` in one piece, call ``meanwhile``, and return the replies, or an awaitable of them.
+        """Send ``calls`` in one piece, call ``while_waiting``, and return the replies, or an awaitable of them.
 
         What has arrived is added to ``arrived`` in any case, with ``None`` for replies that are missing.
         """

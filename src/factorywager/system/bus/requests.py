@@ -43,7 +43,7 @@ class BusCall(Request[list[IncomingMessage]]):
     """Send several calls together and wait for all their replies, including error replies.
 
     Args:
-        meanwhile: called after the calls are sent, to do other work while the replies are pending.
+        while_waiting: called after the calls are sent, to do other work while the replies are pending.
         arrived: a list that receives the replies, even if the connection ends early; ``None`` marks a missing reply.
     """
 
@@ -54,14 +54,14 @@ class BusCall(Request[list[IncomingMessage]]):
         bus: Bus,
         calls: Sequence[MethodCall],
         deadline: Deadline,
-        meanwhile: Callable[[], object] | None = None,
+        while_waiting: Callable[[], object] | None = None,
         arrived: list[IncomingMessage | None] | None = None,
     ) -> None:
         self._arrived = arrived
         self._bus = bus
         self._calls = calls
         self._deadline = deadline
-        self._meanwhile = meanwhile
+        self._meanwhile = while_waiting
 
     def perform(self) -> list[IncomingMessage]:
         replies: list[IncomingMessage] = self._bus.call(self._calls, self._deadline, self._meanwhile, self._arrived)

@@ -47,11 +47,12 @@ class FileErrors(NamedTuple):
     store: str | None = None
     hints: Mapping[type[StoreError], str] = {}
 
-    def translate(self, error: OSError, path: str, action: FileAction, *, follows: bool = True) -> StoreError:
+    def translate(self, error: OSError, path: str, action: FileAction, *, follows_links: bool = True) -> StoreError:
         """The error to raise instead of ``error``.
 
         Args:
-            follows: whether the call that failed follows symbolic links; if not, ELOOP means that ``path`` is one.
+            follows_links: whether the call that failed follows symbolic links; if not, ELOOP means that ``path`` is
+            one.
         """
         number = error.errno or 0
         if number in _FULL:
@@ -62,7 +63,7 @@ class FileErrors(NamedTuple):
             return self._explain_other_owner(path, action) or self.make(
                 AccessDeniedError, f"permission denied: cannot {action} {path}"
             )
-        if number == errno.ELOOP and not follows:
+        if number == errno.ELOOP and not follows_links:
             return self.make(AccessDeniedError, f"{path} is a symbolic link")
         if number == errno.ENOENT or (number == errno.ENOTDIR and action == "read"):
             return self.make(NotFoundError, f"file not found: {path}")

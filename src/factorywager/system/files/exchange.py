@@ -48,7 +48,7 @@ class Permissions(NamedTuple):
 
 
 class FileDraft(NamedTuple):
-    """A new version of the file at ``path``, staged at ``at`` in the same directory.
+    """A new version of the file at ``path``, staged at ``draft_path`` in the same directory.
 
     Attributes:
         kind: the file's name in messages, and how its errors are reported; ``hints[ConflictError]`` is the hint for
@@ -56,7 +56,7 @@ class FileDraft(NamedTuple):
     """
 
     path: str
-    at: str
+    draft_path: str
     kind: FileKind
 
     def write(self, data: bytes, mode: int | None = None, *, within: Permissions | None = None) -> None:
@@ -71,7 +71,7 @@ class FileDraft(NamedTuple):
             StorageFullError: there is no room.
         """
         try:
-            descriptor = os.open(self.at, CREATE, 0o600)
+            descriptor = os.open(self.draft_path, CREATE, 0o600)
         except OSError as error:
             raise self._translate_error(error) from None
         try:
@@ -83,9 +83,9 @@ class FileDraft(NamedTuple):
                 os.close(descriptor)
             if sys.platform == "win32":  # by name, and last: a read-only file cannot be opened for writing
                 if mode is None:
-                    windows.copy_attributes(self.at, self.path)
+                    windows.copy_attributes(self.draft_path, self.path)
                 else:  # a new file takes its access list from its directory
-                    os.chmod(self.at, mode)
+                    os.chmod(self.draft_path, mode)
         except BaseException as error:  # Ctrl-C too
             self.remove()
             if isinstance(error, OSError):
@@ -99,7 +99,7 @@ class FileDraft(NamedTuple):
             ConflictError: it is not; it is left as it is.
         """
         try:
-            if not _exchange(self.at, self.path):
+            if not _exchange(self.draft_path, self.path):
                 self._compare_and_replace(expected)
                 sync_directory(os.path.dirname(self.path))
                 return
@@ -111,11 +111,13 @@ class FileDraft(NamedTuple):
             raise self._translate_error(error) from None
         # From here on the draft's name may hold the only copy of another program's work.
         try:
-            if os.path.islink(self.at) or self._read(self.at) != expected:  # a link leads to a file that is not ours
-                _exchange(self.at, self.path)
+            if (
+                os.path.islink(self.draft_path) or self._read(self.draft_path) != expected
+            ):  # a link leads to a file that is not ours
+                _exchange(self.draft_path, self.path)
                 self.remove()
                 raise self._make_conflict_error()
-            os.unlink(self.at)
+            os.unlink(self.draft_path)
             sync_directory(os.path.dirname(self.path))
         except OSError as error:
             raise self._translate_error(error) from None
@@ -125,7 +127,7 @@ class FileDraft(NamedTuple):
         if os.path.islink(self.path) or self._read(self.path) != expected:
             self.remove()
             raise self._make_conflict_error()
-        replace(self.at, self.path)
+        replace(self.draft_path, self.path)
 
     def place(self) -> None:
         """Move the draft to its path, where no file may exist yet.
@@ -134,7 +136,7 @@ class FileDraft(NamedTuple):
             ConflictError: there is one by now.
         """
         try:
-            rename_no_replace(self.at, self.path)
+            rename_no_replace(self.draft_path, self.path)
             sync_directory(os.path.dirname(self.path))
         except FileExistsError:
             self.remove()
@@ -152,11 +154,11 @@ class FileDraft(NamedTuple):
         Raises:
             ConflictError: another program changed the file meanwhile, and which version it wants cannot be known.
         """
-        draft_data = self._read(self.at)
+        draft_data = self._read(self.draft_path)
         if draft_data is None:
             return
         if self._holds_foreign_version(draft_data, self._read(self.path), source, target):
-            _exchange(self.at, self.path)
+            _exchange(self.draft_path, self.path)
         self.remove()
 
     def preview_recovery(self, source: ContentMatcher, target: ContentMatcher) -> bytes | None:
@@ -165,14 +167,14 @@ class FileDraft(NamedTuple):
         Raises:
             ConflictError: as `recover`.
         """
-        draft_data, file_data = self._read(self.at), self._read(self.path)
+        draft_data, file_data = self._read(self.draft_path), self._read(self.path)
         if draft_data is not None and self._holds_foreign_version(draft_data, file_data, source, target):
             return draft_data
         return file_data
 
     def is_pending(self, target: ContentMatcher) -> bool:
         """Whether the draft is still there as it was written, so that it was never put in the file's place."""
-        draft_data = self._read(self.at)
+        draft_data = self._read(self.draft_path)
         return draft_data is not None and target(draft_data)
 
     def check_writable(self, data: bytes) -> None:
@@ -217,7 +219,7 @@ class FileDraft(NamedTuple):
         ):
             raise ConflictError(
                 f"{self.path} was modified after an earlier fw command was interrupted while replacing it",
-                hint=f"copy anything you still need from {self.at}, then delete that file",
+                hint=f"copy anything you still need from {self.draft_path}, then delete that file",
             )
         return False
 
@@ -225,9 +227,9 @@ class FileDraft(NamedTuple):
         """Remove the draft if it is there and can be removed; `recover` tries again."""
         with suppress(OSError):
             if sys.platform == "win32":
-                windows.remove(self.at)
+                windows.remove(self.draft_path)
             else:
-                os.unlink(self.at)
+                os.unlink(self.draft_path)
 
     def _read(self, path: str) -> bytes | None:
         return read_if_exists(path, self.kind)
@@ -235,12 +237,12 @@ class FileDraft(NamedTuple):
     def _make_conflict_error(self) -> ConflictError:
         return ConflictError(
             f"{self.path} was modified by another process, so it was not overwritten",
-            hint=self.kind.failures.hints.get(ConflictError),
+            hint=self.kind.errors.hints.get(ConflictError),
         )
 
     def _translate_error(self, error: OSError) -> Exception:
         # an error of ours that is an OSError too (DeadlineError) needs no translation
-        return error if error.errno is None else self.kind.failures.translate(error, self.path, "replace")
+        return error if error.errno is None else self.kind.errors.translate(error, self.path, "replace")
 
 
 def read_if_exists(path: str, kind: FileKind) -> bytes | None:

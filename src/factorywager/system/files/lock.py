@@ -16,21 +16,21 @@ _PAUSE: Final = 0.02  # seconds between two tries: flock(2) cannot wait with a l
 
 
 def acquire(
-    path: str, deadline: Deadline, *, busy: str, hint: str, errors: FileErrors = PLAIN, makes: bool = True
+    path: str, deadline: Deadline, *, busy: str, hint: str, errors: FileErrors = PLAIN, create: bool = True
 ) -> Flow[FileLock]:
     """The lock, held until it is closed.
 
     Args:
         path: of the lock file.
         busy, hint: what to report, and to advise, if the lock is not free in time.
-        makes: whether it is made if there is none.
+        create: whether it is made if there is none.
 
     Raises:
         DeadlineError: another process held it until the deadline.
         NotFoundError: there is none.
         AccessDeniedError, StorageFullError, PlatformError: the file cannot be made or locked.
     """
-    lock: FileLock = yield Work(lambda: FileLock(path, errors, makes=makes), deadline)
+    lock: FileLock = yield Work(lambda: FileLock(path, errors, create=create), deadline)
     try:
         while not lock.try_acquire():
             if deadline.passed:
@@ -50,11 +50,11 @@ class FileLock:
     the lock would last as long as the child.
     """
 
-    def __init__(self, path: str, errors: FileErrors = PLAIN, *, makes: bool = True) -> None:
+    def __init__(self, path: str, errors: FileErrors = PLAIN, *, create: bool = True) -> None:
         self._path = path
         self._failures = errors
         with fork_guard:
-            self._descriptor = _open(path, errors, LOCK if makes else READ_NO_LINK)
+            self._descriptor = _open(path, errors, LOCK if create else READ_NO_LINK)
             forks.reset_in_child(self)
 
     def try_acquire(self) -> bool:
@@ -123,4 +123,4 @@ def _open(path: str, errors: FileErrors, flags: int) -> int:
     try:
         return os.open(path, flags, 0o600)
     except OSError as error:
-        raise errors.translate(error, path, "write to", follows=False) from None
+        raise errors.translate(error, path, "write to", follows_links=False) from None

@@ -199,7 +199,7 @@ def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise errors.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows_links=False) from None
     try:
         status = os.fstat(descriptor)
         _check_regular(status)  # first: no hint may be to change the mode of a device
@@ -211,7 +211,7 @@ def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.
             raise OSError(errno.EIO, "the file changed while it was being read")
         return status
     except OSError as error:
-        raise errors.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows_links=False) from None
     finally:
         os.close(descriptor)
 
@@ -229,13 +229,13 @@ def check_private(path: str, errors: FileErrors = PLAIN) -> None:
     except FileNotFoundError:
         raise
     except OSError as error:
-        raise errors.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows_links=False) from None
     if stat.S_ISLNK(status.st_mode):
-        raise errors.translate(OSError(errno.ELOOP, ""), path, "use", follows=False)
+        raise errors.translate(OSError(errno.ELOOP, ""), path, "use", follows_links=False)
     try:
         _check_regular(status)
     except OSError as error:
-        raise errors.translate(error, path, "use", follows=False) from None
+        raise errors.translate(error, path, "use", follows_links=False) from None
     check_status(status, path, errors)
 
 

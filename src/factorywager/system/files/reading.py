@@ -43,7 +43,7 @@ class FileKind(NamedTuple):
 
     noun: str
     max_size: int
-    failures: FileErrors = PLAIN
+    errors: FileErrors = PLAIN
     hint: str | None = None  # for a directory or a device
 
     def check_size(self, path: str, size: int) -> None:
@@ -74,7 +74,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
     try:
         descriptor = os.dup(0) if path == STDIN else os.open(path, READ)
     except OSError as error:
-        raise kind.failures.translate(error, path, "read") from None
+        raise kind.errors.translate(error, path, "read") from None
     path = describe_path(path)
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     try:
@@ -88,7 +88,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
             raw += chunk[:size]
             kind.check_size(path, len(raw))
     except OSError as error:
-        raise kind.failures.translate(error, path, "read") from None
+        raise kind.errors.translate(error, path, "read") from None
     finally:
         chunk[:] = bytes(len(chunk))
         os.close(descriptor)
@@ -115,7 +115,7 @@ def open_user_file(path: str, kind: FileKind) -> int:
     try:
         descriptor = os.open(path, READ)
     except OSError as error:
-        raise kind.failures.translate(error, path, "read") from None
+        raise kind.errors.translate(error, path, "read") from None
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
         os.close(descriptor)
         raise ArgumentValueError(f"{path} is not a regular file", hint=kind.hint)
@@ -180,7 +180,7 @@ def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_fr
     except OSError as error:
         if error.errno == errno.ENAMETOOLONG:  # no file can have such a name
             return None
-        raise errors.translate(error, path, "read", follows=False) from None
+        raise errors.translate(error, path, "read", follows_links=False) from None
     try:
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):

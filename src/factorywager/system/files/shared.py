@@ -25,7 +25,7 @@ class SharedFile:
             status = os.fstat(self._descriptor)
             self._opened = status.st_dev, status.st_ino
         except OSError as error:
-            raise errors.translate(error, path, "write to", follows=False) from None
+            raise errors.translate(error, path, "write to", follows_links=False) from None
 
     @property
     def size(self) -> int | None:

@@ -29,20 +29,20 @@ def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = PLA
         ArgumentValueError: there is a directory, a device or a pipe, which a file must not replace.
         AccessDeniedError, StorageFullError, PlatformError: it cannot be written; the old one is as it was.
     """
-    with open_atomic(path, mode, errors, over=True) as descriptor:
+    with open_atomic(path, mode, errors, overwrite=True) as descriptor:
         write_all(descriptor, data)
 
 
 @contextmanager
 def open_atomic(
-    path: str, mode: int, errors: FileErrors = PLAIN, *, over: bool, is_encrypted: bool = False
+    path: str, mode: int, errors: FileErrors = PLAIN, *, overwrite: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
     """Yield the descriptor of a new file, which gets its name only if the block succeeds.
 
     Where the system can, it has no name until then: a process that is killed leaves nothing behind.
 
     Args:
-        over: whether it may replace a file, as `write_atomically` does.
+        overwrite: whether it may replace a file, as `write_atomically` does.
         is_encrypted: whether it may have another mode, as on a shared disk whose files all belong to one user.
 
     Raises:
@@ -64,7 +64,7 @@ def open_atomic(
             os.close(descriptor)
         with suppress(*[PermissionError] * is_encrypted):
             os.chmod(temporary, mode)  # whatever the umask
-        (replace if over else rename_no_replace)(temporary, path)
+        (replace if overwrite else rename_no_replace)(temporary, path)
         sync_directory(os.path.dirname(path))
     except BaseException as error:  # Ctrl-C too: it may hold values in the clear
         discard(temporary)

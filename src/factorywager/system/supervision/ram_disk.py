@@ -83,7 +83,7 @@ def _run_tool(argv: Sequence[str], deadline: Deadline) -> bytes:
     result = RunProcess(Command(argv, os.environ), deadline).perform()
     if result.status:
         raise _make_ram_disk_error(
-            result.complaint or f"{os.path.basename(argv[0])} exited with status {result.status}"
+            result.error_line or f"{os.path.basename(argv[0])} exited with status {result.status}"
         )
     return result.output
 

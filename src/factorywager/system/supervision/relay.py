@@ -24,7 +24,7 @@ class OutputFilter(Protocol):
     """A streaming filter for a program's output, such as `matching.masker.Masker`."""
 
     @property
-    def holds(self) -> bool:
+    def has_buffered(self) -> bool:
         """Whether bytes wait for the next ones."""
         ...
 
@@ -125,7 +125,7 @@ class OutputRelay:
 
     @property
     def _holds(self) -> bool:
-        return self.filter is not None and self.filter.holds
+        return self.filter is not None and self.filter.has_buffered
 
     def _read_batch(self) -> bytes:
         """The bytes that are there; none at the end."""

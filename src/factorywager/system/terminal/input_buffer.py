@@ -147,7 +147,7 @@ class InputBuffer:
         if self.size == MAX_INPUT_SIZE:
             raise TooLongError(f"the input is longer than {MAX_INPUT_SIZE:,} bytes and was discarded")
         if self.size == len(self._buffer.view):
-            self._buffer = self._buffer.doubled()
+            self._buffer = self._buffer.grow()
         self._buffer.view[self.size] = byte
         self.size += 1
 

@@ -65,16 +65,19 @@ def _split_words(text: str, available: int) -> Iterator[str]:
     yield from pending
 
 
-def layout_table(rows: Sequence[Sequence[str]], available: int | None, spare: Sequence[str] = ()) -> list[list[str]]:
+def layout_table(
+    rows: Sequence[Sequence[str]], available: int | None, droppable: Sequence[str] = ()
+) -> list[list[str]]:
     """The lines of each row, its columns aligned; no word is broken.
 
-    What is wider than ``available`` loses the columns with the heads ``spare``, one after the other.  Then its cells go
-    on below, broken at spaces.  If that is not enough, each row is a record: a line for each head and its cell.
+    What is wider than ``available`` loses the columns with the heads ``droppable``, one after the other.  Then its
+    cells go on below, broken at spaces.  If that is not enough, each row is a record: a line for each head and its
+    cell.
     """
     columns = [list(column) for column in zip(*rows, strict=True)]
     widths = [max(map(display_width, column)) for column in columns]
     if available is not None:
-        for head in spare:
+        for head in droppable:
             if _overflow(widths, available) > 0:
                 kept = [number for number, column in enumerate(columns) if column[0] != head]
                 columns, widths = [columns[number] for number in kept], [widths[number] for number in kept]

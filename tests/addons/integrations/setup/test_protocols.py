@@ -170,7 +170,7 @@ def test_cargo_knows_crates_io_by_both_indexes() -> None:
 def test_terraform_stores_and_forgets() -> None:
     question = asked("terraform", "--x", "store", "app.terraform.io", data='{"token":"made-up"}')
     assert isinstance(question, CredentialRequest)
-    assert (question.act, question.places, question.value) == ("store", ("app.terraform.io",), Secret("made-up"))
+    assert (question.action, question.places, question.value) == ("store", ("app.terraform.io",), Secret("made-up"))
     forgotten = asked("terraform", "forget", "app.terraform.io")
     assert isinstance(forgotten, CredentialRequest)
-    assert (forgotten.act, forgotten.value) == ("erase", None)
+    assert (forgotten.action, forgotten.value) == ("erase", None)

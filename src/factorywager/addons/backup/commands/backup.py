@@ -97,7 +97,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     if is_folder and not options.dry_run:
         local_backups.ensure_identity()
     path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
-    check_backup_path(path, over=options.force and not is_folder)
+    check_backup_path(path, overwrite=options.force and not is_folder)
     if options.install_timer is not None:
         return _install_timer(session, options, options.install_timer)
     recipients, sheets = _choose_recipients(session, options)
@@ -106,7 +106,7 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
     if options.dry_run:
         size = sum(map(len, lines))
     else:
-        size = write_backup(path, recipients, lines, over=options.force and not is_folder)
+        size = write_backup(path, recipients, lines, overwrite=options.force and not is_folder)
         if is_folder:
             retention.write_index(os.path.basename(path), collector.hashes)
         if not collector.lost:

@@ -57,7 +57,7 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     allowed = Trust().is_allowed(project)
     if any(rules.values()) and not allowed:
         notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
-    table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, spare=("LATEST",)) if rows else None
+    table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, droppable=("LATEST",)) if rows else None
     return Result(
         lambda: {"allowed": allowed, "rules": found, "hosts": hosts, "untrusted": untrusted}, table=table, note=notes
     )

@@ -104,7 +104,7 @@ class FixPlanner:
             options = self._choose_service(entries, batch.root.service, folder)
         moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
         left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
-        notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.why}." for each in left)
+        notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.skip_reason}." for each in left)
         names = {Ref(job.service, each.name): each.found.key for job in batch.jobs for each in job.chosen}
         protected = () if options else tuple(name for ref, name in names.items() if ref in self._protected)
         return FixPreview(moves, tuple(notes), options, protected=protected)

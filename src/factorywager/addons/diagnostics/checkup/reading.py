@@ -14,12 +14,12 @@ from ....detection.heuristics import Appearance, classify_value
 from ....detection.private_keys import inspect_key, list_keys
 from ....errors import FactoryWagerError, UnavailableError
 from ....formats import registry, sops
-from ....formats.classification import find_suspicion, is_public_name, is_value, judge_found_value
+from ....formats.classification import find_suspicion, is_literal_value, is_public_name, judge_found_value
 from ....formats.found import FoundValue
 from ....formats.names import make_display_key
 from ....matching.copies import Hit
 from ....matching.detector import SecretDetector, find_possible_secrets
-from ....migration.importing.finding import find_top, is_home
+from ....migration.importing.finding import find_repository_root, is_home
 from ....migration.importing.readers import is_project_folder
 from ....migration.mcp.configs import is_mcp_file, parse_config
 from ....migration.mcp.tokens import find_tokens
@@ -147,7 +147,7 @@ def _find_login(path: str, raw: bytes) -> list[str]:
     if _RECOVERY_CODES.search(name) and "." not in name:
         return ["line 1"] if text else []
     is_list = _PASSWORD_LIST.fullmatch(name) is not None
-    if is_list and len(text.splitlines()) == 1 and is_value(name, text):
+    if is_list and len(text.splitlines()) == 1 and is_literal_value(name, text):
         return ["line 1"]
     words = [(word, at) for at, line in enumerate(text.splitlines(), 1) for word in line.split()]
     found_values = [
@@ -204,7 +204,7 @@ def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
     if source.form == "text":
         names = _find_lines(raw)
     elif source.form == "token":
-        names = ["token"] if is_value("token", decode_file_text(raw)) else []
+        names = ["token"] if is_literal_value("token", decode_file_text(raw)) else []
     elif source.form == "database":
         names = [name.decode() for name in _IN_DATABASE.findall(raw)]
     else:
@@ -226,7 +226,7 @@ def _is_secret(found: FoundValue, kind: ExposureKind) -> bool:
     judgement = judge_found_value(found, example=kind == "dotenv")  # POSTGRES_PASSWORD=postgres is no secret
     if judgement.suspicion is None or has_op_reference(found.value):
         return False
-    if judgement.stays:  # it is computed, so only a literal part can be secret
+    if judgement.must_stay:  # it is computed, so only a literal part can be secret
         return judgement.suspicion.reason not in ("name", "random", "the file's format")
     return kind != "login" or judgement.suspicion.reason != "random"  # tools keep IDs beside their credentials
 
@@ -258,7 +258,7 @@ def _find_lines(raw: bytes, judged_already: Iterable[FoundValue] = (), *, is_str
 
 
 def _looks_generated(value: bytes) -> bool:
-    return value.isascii() and classify_value(value.decode()) >= Appearance.DRAWN
+    return value.isascii() and classify_value(value.decode()) >= Appearance.SHORT_RANDOM
 
 
 def _detect_secrets(data: bytes) -> list[Hit]:
@@ -311,7 +311,7 @@ def _describe_lines(names: Sequence[str]) -> str:
 
 def _find_project(folder: str) -> str:
     """The root of a folder's repository; without one, the outermost project that contains the folder."""
-    if (top := find_top(folder)) is not None:
+    if (top := find_repository_root(folder)) is not None:
         return top
     project = folder
     while folder != os.path.dirname(folder) and not is_home(os.path.realpath(folder)):

@@ -304,7 +304,7 @@ class OverviewBuilder:
             self._add_unknown(f"{UNUSED_NOT_CHECKED}: run `fw audit on` to start tracking usage")
             return
         usage = count_usage(activity, self.overview.now)
-        found = find_unused(self._list_own(), usage, since, reaches=activity.reaches)
+        found = find_unused(self._list_own(), usage, since, reaches=activity.has_older_records)
         self._add(usage=usage, unused=found)
         if found is None:
             day = f"{since.astimezone():%Y-%m-%d}"

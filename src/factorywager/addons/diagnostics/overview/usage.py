@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from ....flow import Flow
-from ....middleware.audit.summaries import Activity, summarize_log
+from ....middleware.audit.summaries import AuditActivity, summarize_log
 from ....middleware.audit.switching import get_log_directory, read_seed
 from ....middleware.audit.writing import read_log_state
 from ....model import Ref
@@ -44,7 +44,7 @@ class EntryUsage(NamedTuple):
         return found
 
 
-def count_usage(activity: Activity, now: datetime) -> dict[Ref, EntryUsage]:
+def count_usage(activity: AuditActivity, now: datetime) -> dict[Ref, EntryUsage]:
     """The reads of each entry that has any.
 
     Args:
@@ -87,7 +87,9 @@ def _add_days(days: dict[int, int], times: Sequence[int], now: int) -> None:
         at = end
 
 
-def read_activity(open_key_store: Callable[[str], Operations], since: float, *, save: bool) -> Flow[Activity | None]:
+def read_activity(
+    open_key_store: Callable[[str], Operations], since: float, *, save: bool
+) -> Flow[AuditActivity | None]:
     """What the user's audit log has recorded from then on; ``None`` if there is no log.
 
     Args:

@@ -60,7 +60,7 @@ def _greet_and_reply(session: Session, options: Options, tool: GreetingTool) -> 
         more = tool.options(data)
         if more:
             options = parse_options(Options, [options.tool, *options.words, *more], f"fw helper {options.tool}")
-            session = CommandSession(session.command, options, session.output, alone=session.ends_process)
+            session = CommandSession(session.command, options, session.output, ends_process=session.ends_process)
     except FactoryWagerError as error:
         return _report_failure(session, options, tool, error)
     try:
@@ -87,7 +87,7 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 
             if not should_answer(question, _read_parent_name(session)):
                 return ToolReply()
-        if question.act != "store":
+        if question.action != "store":
             session.allow_protected(program=[options.tool])
         elif question.value is None:
             question = question._replace(value=_prompt_for_value(session, question))
@@ -138,7 +138,7 @@ def _report_failure(
 
     record_failure(options.tool, place, error)
     reply = tool.failed(error)
-    if not reply.explains:
+    if not reply.contains_error:
         session.output.error(error)
     return reply
 

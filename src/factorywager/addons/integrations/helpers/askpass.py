@@ -61,7 +61,16 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
                 places = (environment.get("USER") or environment.get("LOGNAME", ""),)
             cut = tool == "ssh-key" and len(place.encode(errors="surrogateescape")) == _MAX_KEY_PATH
             form, hidden = parts.get("asked", ""), tool == "git" and is_token(user)
-            return CredentialRequest(tool, "get", places, user, required=True, form=form, cut=cut, hidden=hidden)
+            return CredentialRequest(
+                tool,
+                "get",
+                places,
+                user,
+                required=True,
+                reply_format=form,
+                is_place_truncated=cut,
+                is_user_secret=hidden,
+            )
     if (found := _SUDO.fullmatch(prompt)) and (name := _find_sudo_user(found[1].split(), environment)):
         return CredentialRequest("sudo", "get", (name,), required=True)
     raise ArgumentValueError(
@@ -97,7 +106,7 @@ def is_own(question: CredentialRequest, program: str) -> bool:
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply(b"", 1)
-    if question.form == "Username":
+    if question.reply_format == "Username":
         return ToolReply((found.user or "x-access-token").encode() + b"\n")
     with found.value.bytes as view:
         value = bytes(view)

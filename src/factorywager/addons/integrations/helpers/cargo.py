@@ -59,8 +59,8 @@ def _parse_request(data: bytes) -> dict[str, Any]:
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None:
         return _error({"kind": "not-found"})
-    if question.act != "get" or found.value is None:
-        return _json_reply({"Ok": {"kind": "login" if question.act == "store" else "logout"}})
+    if question.action != "get" or found.value is None:
+        return _json_reply({"Ok": {"kind": "login" if question.action == "store" else "logout"}})
     with found.value.bytes as view:
         token = require_single_line(bytes(view), "cargo").decode()
     # "never" would start this program for each request, a hundred times while `cargo publish` waits
@@ -77,4 +77,4 @@ def _error(what: Mapping[str, Any]) -> ToolReply:
 
 def failed(error: FactoryWagerError) -> ToolReply:
     causes = [error.hint] if error.hint else []
-    return _error({"kind": "other", "message": str(error), "caused-by": causes})._replace(explains=True)
+    return _error({"kind": "other", "message": str(error), "caused-by": causes})._replace(contains_error=True)

@@ -42,7 +42,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     if not server:
         return _error_reply(_NO_SERVER)
     return CredentialRequest(
-        "docker", "get" if action == "get" else "erase", _registry_aliases(server), None, sole=True
+        "docker", "get" if action == "get" else "erase", _registry_aliases(server), None, single_user=True
     )
 
 
@@ -58,7 +58,7 @@ def _parse_store_request(data: bytes) -> CredentialRequest | ToolReply:
         return _error_reply(_NO_SERVER)
     if not user:
         return _error_reply(_NO_USER)
-    return CredentialRequest("docker", "store", _registry_aliases(server), user, Secret(value), sole=True)
+    return CredentialRequest("docker", "store", _registry_aliases(server), user, Secret(value), single_user=True)
 
 
 def _registry_aliases(server: str) -> tuple[str, ...]:
@@ -71,9 +71,9 @@ def _registry_aliases(server: str) -> tuple[str, ...]:
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if question.act == "list":
+    if question.action == "list":
         return ToolReply(_encode_json(dict(found.users) if found else {}))
-    if question.act != "get":
+    if question.action != "get":
         return ToolReply()
     if found is None or found.value is None:
         return _error_reply(_NOT_FOUND)

@@ -98,7 +98,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     places, user = _places(attributes), attributes.get("username")
     if action == "get":
         return CredentialRequest(
-            "git", "get", places, user, form=attributes.get("capabilities", ""), hidden=is_token(user)
+            "git", "get", places, user, reply_format=attributes.get("capabilities", ""), is_user_secret=is_token(user)
         )
     return (
         _build_store_request(places, user, attributes)
@@ -148,7 +148,7 @@ def _build_store_request(
     question = CredentialRequest(
         "git", "store", places, user, value, lambda stored: new.is_covered_by(_Credential.read(stored))
     )
-    return question._replace(hidden=is_token(user))
+    return question._replace(is_user_secret=is_token(user))
 
 
 def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: Mapping[str, str]) -> CredentialRequest:
@@ -162,14 +162,14 @@ def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: 
     question = CredentialRequest(
         "git", "erase", places, user, rejected, lambda stored: _Credential.read(stored).password == wanted
     )
-    return question._replace(hidden=is_token(user))
+    return question._replace(is_user_secret=is_token(user))
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply()
     password, attributes = _Credential.read(found.value)
-    known = question.form.split()
+    known = question.reply_format.split()
     lines: list[tuple[str, bytes]] = []
     if _STATE in known:
         lines = [("capability[]", _STATE.encode()), ("state[]", _ANSWERED_STATE.encode())]

@@ -25,7 +25,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             hint="add the name after `google` in the `command` field of the credentials file",
         )
     kind = environment.get("GOOGLE_EXTERNAL_ACCOUNT_TOKEN_TYPE") or _JWT
-    return CredentialRequest("google", "get", (name,), required=True, form=kind)
+    return CredentialRequest("google", "get", (name,), required=True, reply_format=kind)
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
@@ -34,8 +34,8 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
     if secret is not None:
         with secret.bytes as view:
             token = require_single_line(bytes(view), "google-auth")
-    field = "saml_response" if question.form == _SAML else "id_token"
-    response = {"version": 1, "success": True, "token_type": question.form, field: token.decode()}
+    field = "saml_response" if question.reply_format == _SAML else "id_token"
+    response = {"version": 1, "success": True, "token_type": question.reply_format, field: token.decode()}
     if secret is not None and secret.expires is not None:
         response["expiration_time"] = int(secret.expires.timestamp())
     return ToolReply(json.dumps(response).encode() + b"\n")
@@ -45,4 +45,4 @@ def failed(error: FactoryWagerError) -> ToolReply:
     # Status 0: google-auth would show standard output in its exception, and not this message.  It reads standard error
     # as part of the answer.
     response = {"version": 1, "success": False, "code": error.code, "message": str(error)}
-    return ToolReply(json.dumps(response).encode() + b"\n", explains=True)
+    return ToolReply(json.dumps(response).encode() + b"\n", contains_error=True)

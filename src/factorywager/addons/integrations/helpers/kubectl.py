@@ -37,7 +37,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
             "no secret name specified",
             hint="in your kubeconfig, add the name after `kubectl` in `args`, or set `provideClusterInfo: true`",
         )
-    return CredentialRequest("kubectl", "get", (name,), required=True, form=version)
+    return CredentialRequest("kubectl", "get", (name,), required=True, reply_format=version)
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
@@ -49,7 +49,7 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
     expires = secret.expires if secret else None
     if expires is not None:
         status["expirationTimestamp"] = f"{expires:%Y-%m-%dT%H:%M:%SZ}"
-    response = {"apiVersion": question.form, "kind": "ExecCredential", "status": status}
+    response = {"apiVersion": question.reply_format, "kind": "ExecCredential", "status": status}
     return ToolReply(json.dumps(response).encode() + b"\n")
 
 

@@ -29,7 +29,7 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
     Raises:
         StoreError: the store could not be asked, or holds a value that the tool cannot take: answer with `Tool.failed`.
     """
-    if question.act == "get" and is_sandboxed():
+    if question.action == "get" and is_sandboxed():
         from ..sandboxed import find_placeholder
 
         placeholder = find_placeholder(question.places, entry_name(question.tool, question.places[-1]))
@@ -55,28 +55,30 @@ def look_up(operations: Operations, service: str, question: CredentialRequest) -
     Raises:
         StoreError: the store could not be asked, or did not do it.
     """
-    if question.act == "list":
+    if question.action == "list":
         entries = rank_entries(question.tool, (yield from operations.list(service)))
         return FoundCredential(users={entry.place: entry.user for entry in entries})
     entries = yield from find_candidates(operations, service, question)
-    if question.act == "get":
+    if question.action == "get":
         return (yield from _get(operations, service, question, entries))
-    if question.act == "store":
+    if question.action == "store":
         return (yield from _store(operations, service, question, entries))
     return (yield from _erase(operations, service, question, entries))
 
 
 def has_credentials(operations: Operations, service: str, question: CredentialRequest) -> Flow[bool]:
     """Return whether a store lists an entry that may answer a question."""
-    return bool((yield from find_candidates(operations, service, question._replace(hidden=question.user is not None))))
+    return bool(
+        (yield from find_candidates(operations, service, question._replace(is_user_secret=question.user is not None)))
+    )
 
 
 def _is_same(question: CredentialRequest, entry: ToolEntry, stored: Secret) -> bool:
     """Whether the store has this already.  A credential for any user is valid for all."""
     try:
-        if question.sole and question.user is not None and entry.user != question.user:
+        if question.single_user and question.user is not None and entry.user != question.user:
             return False
-        return stored == question.value if question.same is None else question.same(stored)
+        return stored == question.value if question.matches_value is None else question.matches_value(stored)
     finally:
         stored.wipe()
 
@@ -89,7 +91,7 @@ def _get(
         entry, value = found
         return FoundCredential(entry.user, value)
     if question.required:
-        user = "" if question.hidden else question.user or ""
+        user = "" if question.is_user_secret else question.user or ""
         raise operations.missing(Ref(service, entry_name(question.tool, question.places[0], user)))
     return None
 
@@ -112,7 +114,7 @@ def _store(
         return FoundCredential()
     place = question.places[0]
     name = entry_name(question.tool, place, question.user or "")
-    replaced = [entry for entry in entries if question.sole and entry.place == place and entry.name != name]
+    replaced = [entry for entry in entries if question.single_user and entry.place == place and entry.name != name]
     if (yield from operations.find_protected(service, [entry.name for entry in replaced])):
         operations = operations.protecting()
     yield from operations.set(Ref(service, name), question.value)

@@ -47,6 +47,6 @@ def add_key(encoded: str, environment: Mapping[str, str]) -> Flow[None]:
     added = yield RunProcess(Command([ssh_add, "-q", "--", key], askpass_environment), deadline)
     if added.status != 0:
         raise PlatformError(
-            f"ssh-add could not add {key}: {added.complaint.removeprefix('error: ') or f'exit status {added.status}'}",
+            f"ssh-add could not add {key}: {added.error_line.removeprefix('error: ') or f'exit status {added.status}'}",
             hint=f'store its passphrase with `fw set --service com.factorywager.helpers "ssh-key:{key}"`',
         )

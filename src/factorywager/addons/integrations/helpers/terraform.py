@@ -34,7 +34,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if question.act != "get":
+    if question.action != "get":
         return ToolReply()
     if found is None or found.value is None:
         return ToolReply(b"{}\n")

@@ -91,7 +91,7 @@ def check_writable(files: Sequence[ChangedFile]) -> None:
         if each.before is not None:
             make_draft(each.path).check_writable(each.after or b"")
         elif each.after is not None:
-            check_can_write(each.path, CONFIGURATION_FILE.failures, makes_directories=True)
+            check_can_write(each.path, CONFIGURATION_FILE.errors, makes_directories=True)
 
 
 def write_change(change: ChangedFile) -> None:
@@ -100,7 +100,7 @@ def write_change(change: ChangedFile) -> None:
     if before == after:
         return
     if after is None:
-        remove(path, CONFIGURATION_FILE.failures)
+        remove(path, CONFIGURATION_FILE.errors)
         return
     draft = make_draft(path)
     if before is None:

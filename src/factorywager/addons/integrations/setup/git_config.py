@@ -83,9 +83,9 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
 
 def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> Flow[list[GitSetting]]:
     done = yield RunProcess(Command([git, "config", *options, *_QUERY], environment), Deadline(_TIMEOUT))
-    if done.status != 0 and (done.status != _NO_MATCH or done.complaint):
+    if done.status != 0 and (done.status != _NO_MATCH or done.error_line):
         raise PlatformError(
-            f"cannot read git's configuration: {done.complaint or f'exit status {done.status}'}",
+            f"cannot read git's configuration: {done.error_line or f'exit status {done.status}'}",
             hint="fix the error that `git config --list` reports, then try again",
         )
     fields = done.output.decode("utf-8", "surrogateescape").split("\0")

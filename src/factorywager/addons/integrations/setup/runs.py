@@ -35,7 +35,7 @@ INTEGRATIONS: Final = JournalKind(
     "integrations",
     "integration",
     Codec(FORMAT, IntegrationRecord._asdict, lambda each: IntegrationRecord(**each)),
-    moved=lambda each, way: each._replace(path=way(each.path)),
+    relocate=lambda each, way: each._replace(path=way(each.path)),
 )
 
 _RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key; see `records.exposure`

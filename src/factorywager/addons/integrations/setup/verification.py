@@ -154,7 +154,7 @@ def _shows_login(done: ProcessResult, call: LoginCall) -> bool:
 
 def _explain_failure(done: ProcessResult, login: ToolLogin, call: LoginCall) -> str:
     """The tool's own reason for a missing or wrong login."""
-    message = done.complaint.removeprefix("error: ")
+    message = done.error_line.removeprefix("error: ")
     if not message and (found := _MESSAGE.search(done.output.decode("utf-8", "replace"))):
         message = found[1]
     if not message or login.value in message:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument
 from ....cli.secrets.team_changes import find_other_copies
-from ....detection.tokens import find_all
+from ....detection.tokens import find_tokens
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Secret
 from ....model.ref import escape_text
@@ -58,7 +58,7 @@ def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
     """Return an entry's previous versions that may still be valid, except its current value."""
     was_locked = not session.unlocker.keys
     known = session.run(leaks.read_leak_records(session.operations))
-    kept = session.run(find_previous_versions(session.operations, {ref}, known, asks=True, decrypts=True)).values
+    kept = session.run(find_previous_versions(session.operations, {ref}, known, fetch_all=True, decrypt=True)).values
     present = session.run(session.operations.get_readable(ref.service, [ref.name])).get(ref.name)
     if was_locked and session.unlocker.keys:  # now the leak records can be compared exactly
         return list_old_values(session, ref)
@@ -147,7 +147,7 @@ class _TokenRevoker:
                     self._outcomes[each.credential] = self._send(each, what, yes=self._yes and not is_ambiguous)
                     revoked += [Secret(each.credential)] if self._outcomes[each.credential] else []
             valid = [each.credential for each in issued if not self._outcomes[each.credential]]
-            self.how += [*(token.revoke for each in valid for token, _ in find_all(each)), *others]
+            self.how += [*(token.revoke for each in valid for token, _ in find_tokens(each)), *others]
             is_done = not valid and not others
         finally:
             if is_done and not self._session.dry_run:

@@ -187,7 +187,7 @@ class AccessKeyDriver(Generated):
         url, region = self._find_endpoint(service, stored_key.region or self._region)
         access = AwsAccess(AwsCredentials(stored_key.key, stored_key.secret, None), region, service, url)
         deadline = Deadline(self._means.operations.timeout)
-        answer = yield from self._forms.ask(access, params, deadline, repeats=False)
+        answer = yield from self._forms.request(access, params, deadline, repeats=False)
         self._clock_skew = time.time() - answer.body["now"]
         return answer.status, answer.body["text"]
 
@@ -241,7 +241,7 @@ class ManagedSecretDriver(IssuerDriver):
 
     def _call(self, action: str, **members: str) -> Flow[dict[str, Any]]:
         terms = self._means.operations.terms()
-        answer = yield from self._session.ask(action, {"SecretId": self._secret, **members}, terms)
+        answer = yield from self._session.request(action, {"SecretId": self._secret, **members}, terms)
         if is_absent(answer):
             raise ArgumentValueError(f"secret {self._secret} not found in AWS Secrets Manager")
         if not answer.ok:

@@ -75,7 +75,7 @@ def make(means: Means) -> Flow[EmbeddedSecretDriver | StaticRoleDriver]:
             hint="specify the secret that holds such a token (options=admin=NAME)",
         )
     path = f"auth/{quote(options.get('auth', 'approle').strip('/'))}/role/{quote(options['role'], safe='')}"
-    if (yield from server.ask("GET", path)).absent:  # the paths below it answer 500 then, as if it were for now
+    if (yield from server.request("GET", path)).absent:  # the paths below it answer 500 then, as if it were for now
         raise ArgumentValueError(f"AppRole {options['role']} not found on the server")
     return EmbeddedSecretDriver(SecretIdDriver(server, options["role"], path), options.get("member"))
 
@@ -97,13 +97,13 @@ class _OpenBaoClient:
         """Whether a token other than the value itself makes the values."""
         return bool(self._admin)
 
-    def ask(
+    def request(
         self, method: str, path: str, body: Mapping[str, Any] | None = None, own: Secret | None = None
     ) -> Flow[OpenBaoResponse]:
         """Send a request with the admin's token, or else with the rotated token, and return the response."""
         token = self._admin if own is None else Secret(own.bytes).reveal()
         data = None if body is None else json.dumps(body).encode()
-        return self._session.ask(method, path, self._means.operations.terms(), data, token=token)
+        return self._session.request(method, path, self._means.operations.terms(), data, token=token)
 
     def order(self, path: str, body: Mapping[str, Any], own_token: Secret | None = None) -> Flow[OpenBaoResponse]:
         """Send a request that changes something.
@@ -111,7 +111,7 @@ class _OpenBaoClient:
         Raises:
             StoreError: it was refused.
         """
-        answer = yield from self.ask("POST", path, body, None if self._admin else own_token)
+        answer = yield from self.request("POST", path, body, None if self._admin else own_token)
         if not answer.ok:
             raise translate(answer)
         return answer
@@ -128,7 +128,7 @@ class TokenDriver(Generated):
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
         """A token like the old one; if the answer with it is lost, it expires."""
-        answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=old)
+        answer = yield from self._server.request("GET", "auth/token/lookup-self", own=old)
         token_info = answer.data
         if not answer.ok:
             raise ConflictError("the server rejects the stored token, so its policies cannot be copied to a new one")
@@ -177,7 +177,7 @@ class TokenDriver(Generated):
         return str(answer.body["auth"]["client_token"])
 
     def verify(self, value: Secret) -> Flow[bool]:
-        answer = yield from self._server.ask("GET", "auth/token/lookup-self", own=value)
+        answer = yield from self._server.request("GET", "auth/token/lookup-self", own=value)
         if answer.status not in (200, 403):
             raise translate(answer)
         return answer.ok
@@ -185,7 +185,7 @@ class TokenDriver(Generated):
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         """Revoke a token, and those that were made with it, which the server does not keep."""
         if (yield from self.verify(value)):
-            answer = yield from self._server.ask("POST", "auth/token/revoke-self", {}, value)
+            answer = yield from self._server.request("POST", "auth/token/revoke-self", {}, value)
             if not answer.ok:
                 raise translate(answer)
 
@@ -234,11 +234,11 @@ class SecretIdDriver(Generated):
 
     def _end_tokens(self) -> Flow[None]:
         """Revoke the tokens from logins as this role."""
-        listed = yield from self._server.ask("GET", "auth/token/accessors?list=true")
+        listed = yield from self._server.request("GET", "auth/token/accessors?list=true")
         if not listed.ok:
             raise translate(listed)
         for accessor in listed.data.get("keys", ()):
-            found = yield from self._server.ask("POST", "auth/token/lookup-accessor", {"accessor": accessor})
+            found = yield from self._server.request("POST", "auth/token/lookup-accessor", {"accessor": accessor})
             if (found.data.get("meta") or {}).get("role_name") == self._role:
                 yield from self._server.order("auth/token/revoke-accessor", {"accessor": accessor})
 
@@ -254,7 +254,7 @@ class StaticRoleDriver(IssuerDriver):
         self._engine = quote(means.options.get("engine", "database").strip("/"))
 
     def valid(self, text: str) -> Flow[str]:
-        answer = yield from self._server.ask("GET", f"{self._engine}/static-creds/{quote(self._role, safe='')}")
+        answer = yield from self._server.request("GET", f"{self._engine}/static-creds/{quote(self._role, safe='')}")
         if answer.absent or answer.has_error("unknown role"):
             raise ArgumentValueError(f"static role {self._role} not found on the server")
         if not answer.ok:

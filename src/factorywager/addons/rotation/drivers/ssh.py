@@ -140,11 +140,11 @@ class SshKeyDriver:
             finished = RunProcess(Command(argv, environment, self._means.directory), self._deadline).perform()
         finally:
             files.close()
-        if finished.status == _FAILED and _DENIED in finished.complaint:
+        if finished.status == _FAILED and _DENIED in finished.error_line:
             return False
         if finished.status:
             raise PlatformError(
-                f"{self._ssh_args[-1]}: {finished.complaint or 'unknown error'}", native=finished.status
+                f"{self._ssh_args[-1]}: {finished.error_line or 'unknown error'}", native=finished.status
             )
         if _DONE_MARKER.encode() not in finished.output:
             raise ConflictError(

@@ -49,19 +49,19 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
     log = find_log(session)
     try:
-        seed = session.run(read_seed(log.keeper, log.state))
+        seed = session.run(read_seed(log.key_store, log.state))
         tree = pruning.build_tree(log.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
             return Result(note=f"Would create a checkpoint of {tree.size:,} records.")
-        note = session.run(checkpoints.make(log.keeper, log.state.log, tree))
+        note = session.run(checkpoints.make(log.key_store, log.state.log, tree))
         notes = []
         if options.openbao is not None:
-            _keep_in_openbao(session, log.keeper, options.openbao, note)
+            _keep_in_openbao(session, log.key_store, options.openbao, note)
             notes.append(
                 f"Saved the checkpoint in OpenBao at {options.openbao}; `fw audit verify` will check it from now on."
             )
     finally:
-        log.keeper.close()
+        log.key_store.close()
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(

@@ -32,8 +32,8 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     from ....middleware.audit.switching import get_log_directory, turn_on
 
     chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
-    switches = sum((switch for switch, is_set in chosen.items() if is_set), 0)
-    state = session.run(turn_on(session.operations, switches))
+    flags = sum((switch for switch, is_set in chosen.items() if is_set), 0)
+    state = session.run(turn_on(session.operations, flags))
     path = get_log_directory()
     verb = options.tense("turned on", "turn on").capitalize()
     note = (
@@ -46,10 +46,10 @@ def run(session: Session, options: Options) -> Result[AuditState]:
 def document(state: LogState, path: str) -> AuditState:
     return {
         "path": path,
-        "on": bool(state.switches & ON),
+        "on": bool(state.flags & ON),
         "store": state.store,
         "records": state.step.number,
-        "required": bool(state.switches & REQUIRED),
-        "clear_names": bool(state.switches & CLEAR_NAMES),
-        "durable": bool(state.switches & DURABLE),
+        "required": bool(state.flags & REQUIRED),
+        "clear_names": bool(state.flags & CLEAR_NAMES),
+        "durable": bool(state.flags & DURABLE),
     }

@@ -33,13 +33,13 @@ class Clause(NamedTuple):
 
     Attributes:
         names: the clauses.
-        wants: what should be recorded.
-        shows: whether a record is one of these.
+        description: what should be recorded.
+        matches: whether a record is one of these.
     """
 
     names: str
-    wants: str
-    shows: Callable[[AuditEvent], bool]
+    description: str
+    matches: Callable[[AuditEvent], bool]
 
 
 # Of PCI DSS 4.0.1, NIST SP 800-53 revision 5, ISO/IEC 27001:2022 and the SOC 2 criteria.  Records meet no more than a
@@ -67,15 +67,15 @@ def run(session: Session, options: Options) -> Result[AuditReport]:
     counts = count_by_clause(event for event, trusted in read_latest_events(session, options.since) if trusted)
     log = find_log(session)
     try:
-        verdict = session.run(verify(log.keeper, log.directory, log.state))
+        verdict = session.run(verify(log.key_store, log.directory, log.state))
     finally:
-        log.keeper.close()
+        log.key_store.close()
     lines = describe_verdict(verdict)
-    rows = [(clause.names, clause.wants, f"{count:,}") for clause, count in zip(CLAUSES, counts, strict=True)]
+    rows = [(clause.names, clause.description, f"{count:,}") for clause, count in zip(CLAUSES, counts, strict=True)]
     return Result(
         lambda: {
             "clauses": [
-                {"clauses": clause.names, "wants": clause.wants, "records": count}
+                {"clauses": clause.names, "wants": clause.description, "records": count}
                 for clause, count in zip(CLAUSES, counts, strict=True)
             ],
             "log": lines,
@@ -90,5 +90,5 @@ def count_by_clause(events: Iterable[AuditEvent]) -> list[int]:
     counts = [0] * len(CLAUSES)
     for event in events:
         for at, clause in enumerate(CLAUSES):
-            counts[at] += clause.shows(event)
+            counts[at] += clause.matches(event)
     return counts

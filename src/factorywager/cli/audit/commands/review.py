@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from time import time
 from typing import TYPE_CHECKING, Final
 
-from ....middleware.audit.reviewing import Novelty, find_unusual_events
+from ....middleware.audit.reviewing import UnusualReason, find_unusual_events
 from ....model.ref import escape_text
 from ...audit_log import read_events
 from ...options import CommonOptions, option
@@ -28,9 +28,9 @@ _WEEK: Final = 7 * 86_400
 
 # `why` is a value in JSON, so only the table shows these.
 _LABELS: Final = {
-    Novelty.ENTRY.value: "first use",
-    Novelty.HOUR.value: "unusual hour",
-    Novelty.DAMAGED.value: "modified record",
+    UnusualReason.ENTRY.value: "first use",
+    UnusualReason.HOUR.value: "unusual hour",
+    UnusualReason.DAMAGED.value: "modified record",
 }
 
 
@@ -43,7 +43,7 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
     since = time() - _WEEK if options.since is None else options.since
     found = [
-        (remark.why.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
+        (remark.reason.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
         for remark in find_unusual_events(read_events(session), since)
     ]
     rows = [

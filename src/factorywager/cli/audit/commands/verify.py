@@ -52,7 +52,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
         raise
     try:
         check = accept if options.accept else verify
-        verdict = session.run(check(log.keeper, log.directory, log.state))
+        verdict = session.run(check(log.key_store, log.directory, log.state))
         compared = []
         if options.checkpoint is not None:
             compared = _compare(session, log, [session.run(checkpoints.read(options.checkpoint))], "", options.key)
@@ -60,7 +60,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
         if saved:
             compared += _compare(session, log, saved, " in OpenBao")
     finally:
-        log.keeper.close()
+        log.key_store.close()
     failure = None
     if verdict.faults:
         failure = CorruptError(
@@ -91,7 +91,7 @@ def _check_log_never_existed(session: Session) -> None:
 
 def _read_openbao_checkpoints(session: Session, log: OpenedLog, verdict: LogVerdict) -> list[SignedCheckpoint]:
     """This log's checkpoints in OpenBao; if it does not return them, the verdict contains the reason."""
-    path = session.run(checkpoint_storage.find_openbao_path(log.keeper, log.state.log))
+    path = session.run(checkpoint_storage.find_openbao_path(log.key_store, log.state.log))
     if path is None:
         return []
     try:
@@ -101,7 +101,7 @@ def _read_openbao_checkpoints(session: Session, log: OpenedLog, verdict: LogVerd
         finally:
             server.close()
     except (StoreError, ArgumentValueError) as error:
-        verdict.unasked["OpenBao"] = error.message
+        verdict.unavailable_anchors["OpenBao"] = error.message
         return []
     return [checkpoints.parse_checkpoint(note, f"{path} in OpenBao") for note in notes]
 
@@ -118,25 +118,25 @@ def _compare(
     if key_file is not None:
         key = session.run(signing.read_public_key(key_file))
     else:
-        signer = session.run(signing.find(log.keeper))
+        signer = session.run(signing.find(log.key_store))
         if signer is None:
             raise NotFoundError("the store has no checkpoint signing key", hint="pass the public key with --key")
         key = signer.public
         signer.wipe()
     sizes = [signed.checkpoint.size for signed in saved]
-    trees = pruning.build_trees(log.directory, session.run(read_seed(log.keeper, log.state)), sizes)
+    trees = pruning.build_trees(log.directory, session.run(read_seed(log.key_store, log.state)), sizes)
     for signed, tree in zip(saved, trees, strict=True):
         checkpoints.compare(signed, key, log.state.log, tree)
     return [f"all {max(sizes):,} records covered by the checkpoint{where} are intact"]
 
 
 def _document(verdict: LogVerdict) -> AuditVerdict:
-    best = verdict.complete
+    best = verdict.confirmed_by
     return {
         "records": verdict.records,
         "complete_to": best and best.anchor.number,
-        "remembered_by": best and best.by,
+        "remembered_by": best and best.location,
         "faults": [str(fault) for fault in verdict.faults],
         "accepted": [str(fault) for fault in verdict.accepted],
-        "not_asked": dict(verdict.unasked),
+        "not_asked": dict(verdict.unavailable_anchors),
     }

@@ -44,7 +44,7 @@ def run(session: Session, options: Options) -> Result[Compared]:
     parts = compare(before, after, prints)
     prints.wipe()
     rows = [
-        (part.name, part.outcome, (part.one or "-")[:SHOWN_DIGITS], (part.other or "-")[:SHOWN_DIGITS])
+        (part.name, part.outcome, (part.left or "-")[:SHOWN_DIGITS], (part.right or "-")[:SHOWN_DIGITS])
         for part in parts
     ]
     return Result(
@@ -58,7 +58,7 @@ def run(session: Session, options: Options) -> Result[Compared]:
                 {
                     "part": part.name,
                     "outcome": part.outcome,
-                    "fingerprints": [each and each[:SHOWN_DIGITS] for each in (part.one, part.other)],
+                    "fingerprints": [each and each[:SHOWN_DIGITS] for each in (part.left, part.right)],
                 }
                 for part in parts
             ],

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ....errors import ArgumentValueError, ConflictError
 from ....model.ref import entry_name
 from ....project.kinds.registry import TypeSpecificationError, parse_type
-from ....project.manifest.tree import ValueTree, parse_manifest
+from ....project.manifest.tree import ManifestTree, parse_manifest
 from ....project.manifest_file import find_nearest_manifest
 from ....project.needs.env_reads.env_read import VARIABLE_NAME
 from ...options import DryRunOptions, ProjectOptions, argument, flag, option
@@ -52,7 +52,9 @@ def _parse_type(text: str) -> Any:
         parse_type(specification)
     except TypeSpecificationError as error:
         # in the message, because the option parser replaces the hint
-        raise ArgumentValueError(f"{error}; did you mean {error.near}?" if error.near else str(error)) from None
+        raise ArgumentValueError(
+            f"{error}; did you mean {error.suggestion}?" if error.suggestion else str(error)
+        ) from None
     return specification
 
 
@@ -99,8 +101,8 @@ def run(session: Session, options: Options) -> Result[Declared]:
     change = file.plan_declarations({options.name: options.to_declaration()})
     change.write(dry_run=options.dry_run)
     tree = parse_manifest(change.after, file.display_path)
-    assert isinstance(tree, ValueTree)  # `plan_declarations` has read it again
-    line = tree.place((*file.below, "secrets", options.name)).line
+    assert isinstance(tree, ManifestTree)  # `plan_declarations` has read it again
+    line = tree.place((*file.parent_tables, "secrets", options.name)).line
     return Result(
         lambda: {
             "schema_version": 1,
@@ -118,6 +120,6 @@ def _read_own_declarations(file: ManifestFile) -> Any:
     import tomllib
 
     inner: Any = tomllib.loads(file.text.replace("\r\n", "\n"))
-    for name in (*file.below, "secrets"):
+    for name in (*file.parent_tables, "secrets"):
         inner = inner.get(name, {})
     return inner

@@ -211,7 +211,9 @@ def _explain_sources(session: Session, declaration: Declaration, outcome: ValueO
             )
         else:
             state = "was not checked"
-        sources.append({"source": source.source, "place": place, "state": state, "goes_on": source.goes_on})
+        sources.append(
+            {"source": source.source, "place": place, "state": state, "goes_on": source.continues_on_failure}
+        )
     return sources
 
 

@@ -82,7 +82,7 @@ def create_key(
     unlock_options += [_wrap_key(session, key, path) for path in key_files]
     record = KeyRecord.create(key, unlock_options, retired, find_pinentry())
     checked = KeyRecord.decode(record.ref.name, record.encode())
-    for option in checked.ways[: len(passphrases) + 1]:
+    for option in checked.unlock_options[: len(passphrases) + 1]:
         checked.list_keys(checked.unlock(option, [sheet_key, *passphrases]))
     lines = [
         f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
@@ -103,9 +103,11 @@ def create_key(
 def add_key_files(session: Session, record: KeyRecord, key: PrivateKey, paths: Sequence[str]) -> None:
     added = [_wrap_key(session, key, path) for path in paths]
     kept = [
-        option for option in record.ways if option.details.get("path") not in {each.details["path"] for each in added}
+        option
+        for option in record.unlock_options
+        if option.details.get("path") not in {each.details["path"] for each in added}
     ]
-    _store_record(session, record._replace(ways=[*kept, *added], pinentry=record.pinentry or find_pinentry()))
+    _store_record(session, record._replace(unlock_options=[*kept, *added], pinentry=record.pinentry or find_pinentry()))
 
 
 def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> PrivateKey:
@@ -126,7 +128,7 @@ def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> Pri
 
 
 def _open_with_sheet(record: KeyRecord, keys: Sequence[PrivateKey]) -> PrivateKey:
-    for option in record.ways:
+    for option in record.unlock_options:
         try:
             if option.kind != PASSPHRASE:
                 return record.unlock(option, keys)

@@ -227,7 +227,7 @@ def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
     counts = [(sum(plan.versions for plan in plans), "", "previous version")]
     for kind in list_journal_kinds():
         runs = {each for plan in plans for each in plan.runs.get(kind.name, ())}
-        counts.append((len(runs), "the undo data of ", kind.one))
+        counts.append((len(runs), "the undo data of ", kind.singular))
     counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
     text = " and ".join(prefix + format_count(count, noun) for count, prefix, noun in counts if count)
     return re.sub(r"migration(s?)", r"import\1 or \g<0>", text)
@@ -284,7 +284,9 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             value.wipe()
     count = format_count(len(refs), "protected secret")
     notes = [f"{options.tense('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
-    added = {option.details["path"] for old in records.active for option in old.ways if "path" in option.details}
+    added = {
+        option.details["path"] for old in records.active for option in old.unlock_options if "path" in option.details
+    }
     for path in sorted(added - set(map(os.path.abspath, options.add_key))):
         notes.append(f"{options.tense('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
     secrets = [_describe_secret(ref, changed=True) for ref in refs]
@@ -307,7 +309,7 @@ def _describe(
     secrets: list[ProtectedSecret],
     unreached: Sequence[str] = (),
 ) -> Protection:
-    unlock_options = [option for record in load_records(session).active for option in record.ways]
+    unlock_options = [option for record in load_records(session).active for option in record.unlock_options]
     return {
         "action": action,
         "store": session.store,

@@ -347,8 +347,8 @@ def _table(session: Session, options: Options, rows: list[_Row]) -> Table:
         columns["ROTATION"] = [_format_rotation(row.status) for row in rows]
     if options.show:
         columns["VALUE"] = ["(protected)" if row.is_protected else row.value or "?" for row in rows]
-    spare = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
-    return Table(list(columns), list(zip(*columns.values(), strict=True)), spare)
+    droppable = ("MODIFIED",) if any(row.expires for row in rows) else ("MODIFIED", "EXPIRES")
+    return Table(list(columns), list(zip(*columns.values(), strict=True)), droppable)
 
 
 def _format_rotation(status: RotationStatus | None) -> str:

@@ -50,7 +50,7 @@ def make_team_result(session: Session, note: str | None = None) -> Result[TeamSh
         notes.append(_advise_rotation(session, team.exposed))
     if team.conflicts:
         notes.append("resolve each conflict with `fw team resolve NAME MEMBER`")
-    table = Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, spare=("SINCE",))
+    table = Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, droppable=("SINCE",))
     return Result(lambda: _document(session, team), table=table, note=notes)
 
 

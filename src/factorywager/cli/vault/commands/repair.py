@@ -55,8 +55,8 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
     answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
     if not repairs_vault:
         answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
-    if result.aside:
-        answer += f"; the damaged files were moved to {result.aside}"
+    if result.damaged_folder:
+        answer += f"; the damaged files were moved to {result.damaged_folder}"
     return Result(
         lambda: _document(result, records, dry_run=options.dry_run),
         answer=answer,
@@ -78,10 +78,10 @@ def _describe_lost_entries(result: RepairResult) -> list[str]:
 
 
 def _describe_lost_records(repaired: RecordsRepairResult) -> list[str]:
-    name, result, failure = repaired.room.name, repaired.saved, repaired.failure
+    name, result, failure = repaired.records.name, repaired.result, repaired.failure
     if failure is not None:
         return [f"{name}: {escape_text(failure.message)}"]
-    if result is None or result.aside is None:  # else it was named before, and no user can set it again
+    if result is None or result.damaged_folder is None:  # else it was named before, and no user can set it again
         return []
     return [f"{name}: lost {escape_text(each.ref.name)}" for each in result.lost]
 
@@ -94,7 +94,7 @@ def _document(result: RepairResult, records: list[RecordsRepairResult], *, dry_r
             for each in result.lost
         ],
         "unreadable_parts": result.pages,
-        "damaged_files": result.aside,
+        "damaged_files": result.damaged_folder,
         "records": [line for each in records for line in _describe_lost_records(each)],
         "dry_run": dry_run,
     }

@@ -40,7 +40,7 @@ class LogState(NamedTuple):
         size: that file's size in bytes, as the last writer left it.
         anchored_number: the number of the next record at the time an anchor was last saved to a store.
         anchored_at: when that was, in microseconds since 1970.
-        switches: the user's options: `ON`, `REQUIRED`, …
+        flags: the user's options: `ON`, `REQUIRED`, …
         store: the name of the store that has the log's first seed.
     """
 
@@ -51,20 +51,20 @@ class LogState(NamedTuple):
     size: int
     anchored_number: int
     anchored_at: int
-    switches: int
+    flags: int
     store: str
 
     @property
     def on(self) -> bool:
         """Whether operations are recorded."""
-        return bool(self.switches & ON)
+        return bool(self.flags & ON)
 
 
 def encode(state: LogState) -> bytes:
     """The block of a state."""
-    log, step, previous_mac, segment, size, anchored, anchored_at, switches, store = state
+    log, step, previous_mac, segment, size, anchored, anchored_at, flags, store = state
     raw = _LAYOUT.pack(
-        _MAGIC, log.encode(), *step, previous_mac, segment, size, anchored, anchored_at, switches, store.encode()
+        _MAGIC, log.encode(), *step, previous_mac, segment, size, anchored, anchored_at, flags, store.encode()
     )
     return raw + crc32(raw).to_bytes(_CHECK_BYTES)  # against damage, not against programs: they have the keys in it
 
@@ -81,12 +81,10 @@ def decode(block: bytes) -> LogState | None:
         return None
     if len(block) != STATE_BYTES or check != crc32(raw).to_bytes(_CHECK_BYTES):
         return None
-    _, log, number, seed, keys, previous_mac, segment, size, anchored, anchored_at, switches, store = _LAYOUT.unpack(
-        raw
-    )
+    _, log, number, seed, keys, previous_mac, segment, size, anchored, anchored_at, flags, store = _LAYOUT.unpack(raw)
     step = RatchetStep(number, seed, keys[: KEYS_BYTES - number % STRIDE * KEY_BYTES])
     name = store.rstrip(b"\0").decode()
-    return LogState(log.decode(), step, previous_mac, segment, size, anchored, anchored_at, switches, name)
+    return LogState(log.decode(), step, previous_mac, segment, size, anchored, anchored_at, flags, name)
 
 
 def _check_number(block: bytes) -> None:

@@ -176,11 +176,11 @@ class Exchange:
 class Subscription:
     """A queue of the signals that match a filter, in order of arrival."""
 
-    __slots__ = ("_size", "accepts", "error", "messages", "on_message", "vital")
+    __slots__ = ("_size", "accepts", "closes_on_overflow", "error", "messages", "on_message")
 
-    def __init__(self, accepts: Callable[[IncomingMessage], bool], vital: bool) -> None:
+    def __init__(self, accepts: Callable[[IncomingMessage], bool], closes_on_overflow: bool) -> None:
         self.accepts = accepts
-        self.vital = vital
+        self.closes_on_overflow = closes_on_overflow
         self.messages: deque[IncomingMessage] = deque()
         self._size = 0  # bytes of all of them
         self.error: StoreError | None = None
@@ -277,13 +277,14 @@ class Router:
         for serial in exchange.serials:
             self._pending.pop(serial, None)
 
-    def subscribe(self, accepts: Callable[[IncomingMessage], bool], *, vital: bool = True) -> Subscription:
+    def subscribe(self, accepts: Callable[[IncomingMessage], bool], *, closes_on_overflow: bool = True) -> Subscription:
         """Keep the signals of a kind until they are taken.
 
         Args:
-            vital: whether the connection ends if there are more than can be kept; else the subscription does.
+            closes_on_overflow: whether the connection ends if there are more than can be kept; else the subscription
+            does.
         """
-        subscription = Subscription(accepts, vital)
+        subscription = Subscription(accepts, closes_on_overflow)
         self._subscriptions.append(subscription)
         return subscription
 
@@ -328,7 +329,7 @@ class Router:
                     try:
                         subscription._add(message)
                     except PlatformError as error:
-                        if subscription.vital:
+                        if subscription.closes_on_overflow:
                             raise
                         self.end(subscription, error)
         elif kind in (METHOD_RETURN, ERROR):
