@@ -1,4 +1,4 @@
-# Hooks for pre-commit (https://pre-commit.com). See docs/guides/scan.md for the setup.
+# Hooks for pre-commit (https://pre-commit.com). See docs/reference/scanning.md for the setup.
 - id: factorywager
   name: check staged changes for secrets
   description: Block the commit if the staged changes contain a secret from your FactoryWager store.

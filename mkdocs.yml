@@ -116,6 +116,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Migrate: reference/migrate.md
           - File formats: reference/formats.md
           - Credential helpers: reference/tools.md
+          - Backups: reference/backups.md
       - Agents and sandboxes:
           - Coding agents: reference/agents.md
           - Broker clients: reference/clients.md
@@ -124,7 +125,12 @@ nav:  # docs/site.py adds the pages that are not named here
       - Security:
           - Security model: SECURITY.md
           - Security tests: reference/security-tests.md
+          - Where checkup searches: reference/checkup.md
+          - Protected secrets: reference/protection.md
+          - Scanning: reference/scanning.md
           - Encodings that scan finds: reference/forms.md
+          - Rotation: reference/rotation.md
+          - Audit records: reference/audit-log.md
           - Database TLS: reference/database-tls.md
       - Python:
           - API: reference/library.md

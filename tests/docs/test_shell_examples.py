@@ -43,7 +43,8 @@ _FOUND: Final = 20  # a copy was found: the .env file is one
 _STATUSES: Final = {
     "fw scan": {0, _FOUND},
     "fw scan ~ /etc": {0, _FOUND},
-    "fw audit prove ~/project --html > report.html": {_FOUND},
+    "fw scan . --unknown": {0, _FOUND},
+    "fw audit prove . --html > report.html": {_FOUND},
 }
 
 # Line, and why it is not typed here.
@@ -65,6 +66,10 @@ _UNTYPED: Final = {
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
     "fw store backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
     "fw store restore backup.age --key yubikey": "the same",
+    "fw store backup ~/backups --to age1": "needs a recovery sheet; test_safety_guides.py has one",
+    "head -n -1 report.html": "needs a report; tests/addons/scan/test_evidence.py runs these lines",
+    "tail -n 1 report.html": "the same",
+    "openssl pkeyutl -verify": "the same",
     "fw protect ": "needs a person; tests/middleware/protection/test_command.py types",
     "jq -r '.ways[]": "needs a protected secret; tests/middleware/protection/test_command.py has one",
     "cut -d: -f3 value.txt": "the same",

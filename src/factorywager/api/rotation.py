@@ -39,7 +39,7 @@ class RotationBase(ServiceBoundBase):
         """Rotate a secret. If the rotation has to wait, this returns early; finish it with `resume`.
 
         Args:
-            driver: the driver for the target system. The rotation guide lists them.
+            driver: the driver for the target system. The rotation reference lists them.
             also: names of other secrets that contain the value, on its own or in a URL.
             overlap: how many seconds the old value stays valid, or ``None`` for the driver's default.
             leaked: the old value is compromised, so revoke it immediately and end its open sessions.

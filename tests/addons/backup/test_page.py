@@ -1,4 +1,4 @@
-"""The commands of docs/guides/backup.md, typed as they stand there."""
+"""The commands of docs/reference/backups.md, typed as they stand there."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from harness.command_line import CommandLine, replay_guide
 from harness.parts import require
 
-PAGE = Path(__file__).parents[3] / "docs/guides/backup.md"
+PAGE = Path(__file__).parents[3] / "docs/reference/backups.md"
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""A program of the user's rotates what it alone knows: the example of docs/guides/rotate.md, and what goes wrong."""
+"""A program of the user's rotates what it alone knows: the example of docs/reference/rotation.md, and what goes wrong."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from factorywager.testing import DriverConformance
 
 pytestmark = pytest.mark.external
 
-_GUIDE = Path(__file__).parents[3] / "docs/guides/rotate.md"
+_GUIDE = Path(__file__).parents[3] / "docs/reference/rotation.md"
 
 
 @pytest.fixture

@@ -140,7 +140,7 @@ def test_a_third_party_needs_the_public_key_and_no_store(
     assert (done.status, done.out) == (7, b"")
 
 
-_GUIDE = (Path(__file__).parents[3] / "docs/guides/scan.md").read_text()
+_GUIDE = (Path(__file__).parents[3] / "docs/reference/scanning.md").read_text()
 
 
 @pytest.mark.external

@@ -70,7 +70,7 @@ GENERATE: Final = {
 
 ROTATE: Final = {
     "driver": ManifestKey(
-        "text", "rotation driver for the system that accepts the value; the rotation guide lists drivers and options"
+        "text", "rotation driver for the system that accepts the value; the rotation reference lists the drivers"
     ),
     "also": ManifestKey(
         "texts", "other secrets that contain this value, in whole or as a part, and must be updated with it"

@@ -1,6 +1,6 @@
 """Rotation by a program that the user names.  It is started once for each verb, as ``PROGRAM … VERB``.
 
-The protocol (docs/guides/rotate.md): the program reads one JSON document from its standard input, and its exit status
+The protocol (docs/reference/rotation.md): the program reads one JSON document from its standard input, and its exit status
 answers.  Values are never on its command line.
 
 ==========  ===============================  ========================================================================
@@ -138,4 +138,4 @@ class CommandDriver(Generated):
         )
 
 
-_PROTOCOL_HINT: Final = "see the protocol in docs/guides/rotate.md"
+_PROTOCOL_HINT: Final = "see the protocol in docs/reference/rotation.md"
