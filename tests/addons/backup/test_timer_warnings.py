@@ -97,7 +97,7 @@ def test_an_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> 
     old = {key: value for key, value in current.items() if not key.startswith(("Start", "Standard", "RunAt"))}
     path.write_bytes(plistlib.dumps(old | {"StartInterval": 86_400}))
     (warning,) = _list_warnings(command)
-    (advice,) = re.findall(r"fw (vault .*)`", warning)
+    (advice,) = re.findall(r"fw (store .*)`", warning)
     assert "launchctl bootout" in command.on_a_mac(*advice.split()).err
     assert plistlib.loads(path.read_bytes()) == current
     assert _list_warnings(command) == []
