@@ -169,6 +169,13 @@ def test_status_leads_with_the_result(shop: CommandLine) -> None:
     done = shop("status")
     assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
+    assert b"if you did not expect it, find out what made the agent send it" in done.out
+
+
+def test_status_of_the_projects_own_service_names_what_is_missing(shop: CommandLine) -> None:
+    service = json.loads(shop("list", "--json").out)[0]["service"]
+    assert "1 secret, 1 missing." in shop("status", "--service", service).err
+    assert "missing" not in shop("status", "--service", "com.example.other").err
 
 
 def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> None:

@@ -314,4 +314,7 @@ class OverviewBuilder:
 def _describe_blocked_request(use: RuleUse) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
     command = f"fw agent rule add {use.name} {quote_argument(use.request)}"
-    return f"{use.request} was blocked {times}; run `{command}` to allow it"
+    return (
+        f"{use.request} was blocked {times}; if you did not expect it, find out what made the agent send it; "
+        f"otherwise run `{command}` to allow it"
+    )

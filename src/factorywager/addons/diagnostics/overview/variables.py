@@ -45,8 +45,9 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
             dates[ref] = date
     order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
     failures = {f"could not read {each.description}: {each.error}": each for each in inventory.failures if is_whole}
+    manifest = inventory.resolvers[0].manifest
     return overview._replace(
-        project=inventory.resolvers[0].manifest.project,
+        project=manifest.project,
         entries=sorted(entries.values(), key=lambda info: order[info.service]),
         origins=origins,
         elsewhere=elsewhere,
@@ -55,7 +56,7 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
             for ref, place in places.items()
             if place.is_used or place.resolver.manifest.is_entry_of(place.declaration, ref.name)
         },
-        missing=list(_find_missing(inventory)) if is_whole else (),
+        missing=list(_find_missing(inventory)) if is_whole or manifest.service in overview.services else (),
         failures=[text for text, place in failures.items() if place.is_selected],
         unknown=[*overview.unknown, *(text for text, place in failures.items() if not place.is_selected)],
         by_hand={ref for ref, place in used.items() if (place.declaration.rotate or {}).get("driver") == "by-hand"},
