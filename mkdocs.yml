@@ -69,6 +69,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Short-lived credentials: guides/leases.md
       - Share and deploy:
           - Share with a team: guides/teams.md
+          - Deploy: guides/deploy.md
           - GitHub Actions: guides/github-actions.md
           - Sync two stores: guides/sync.md
           - Offline cache: guides/offline.md
@@ -109,6 +110,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Forwarding: reference/forwarding.md
           - Lease issuers: reference/leases.md
       - Sharing and deployment:
+          - Pushing to hosts: reference/push.md
           - Sync: reference/sync.md
           - Offline cache: reference/offline.md
       - Secrets and tools:

@@ -85,6 +85,7 @@ LINES: dict[str, tuple[str, ...]] = {
     "sync watch": ("nothing",),  # which is no pairing, so that it ends
     "ssh": ("-N", "host"),  # which is rejected; see tests/addons/forwarding
     "forward": ("--json", "sockets"),
+    "push": ("command", "--only", "TOKEN", "--yes", "true", "{name}"),
     "env-file": (".env",),  # which is there, so that it ends
     "inject": (".env", "--output", "filled"),
     "hook": ("bash",),
@@ -167,12 +168,14 @@ def test_what_changes_anything_has_a_dry_run(name: str, command: CommandLine) ->
         _fill(command)
     if name.startswith("audit "):
         assert command("audit", "on").status == 0
-    if name in (*NEEDS_PROJECT, "import", "migrate", "agent uninstall", "rule remove"):
+    if name in (*NEEDS_PROJECT, "import", "migrate", "push", "agent uninstall", "rule remove"):
         rule = 'requests = ["example.com"]\n' if name == "rule remove" else ""
         (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rule}')
         assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
     if name == "run":
         assert _run(command, name).status == 0  # the first run creates the key for the record of delivered values
+    if name == "push":
+        assert command("set", "TOKEN", "--profile", "default", stdin=b"made-up").status == 0
     if name == "edit":
         command.env["EDITOR"] = "sh -c 'echo changed > $0'"
     if name == "protect":

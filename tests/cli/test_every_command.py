@@ -104,6 +104,12 @@ def _set_up(heard: Heard) -> bool:
     return [verb for verb, _, _ in heard] == ["get_many", "get_many", "get_or_create", "get_many"]
 
 
+def _pushed(heard: Heard) -> bool:
+    """Creates the fingerprint key, and only reads the project's service."""
+    own = {(verb, service) for verb, service, _ in heard if service != reserved.SCAN}
+    return ("get_or_create", reserved.SCAN, ("fingerprint-key",)) in heard and own == {("get_many", "p"), ("list", "p")}
+
+
 def _examined(heard: Heard) -> bool:
     *examinations, written, read, deleted = heard
     names = {names for _, service, names in (written, read, deleted) if service == reserved.DOCTOR}
@@ -171,6 +177,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "setup": (["TOKEN"], _set_up),
     "explain": (["TOKEN"], _exactly(("get_many", "p", ("token",)), ("get_many", "p", ("TOKEN",)), ("list", "p", ()))),
     "export": (["--unset"], _exactly()),
+    "push": (["command", "--only", "TOKEN", "true", "{name}"], _pushed),
     "env-file": (["factorywager.toml"], _exactly()),  # which is there, so that it ends
     "inject": (["factorywager.toml"], _exactly()),
     "hook": (["bash"], _exactly()),
@@ -257,7 +264,7 @@ def test_a_command_passes_the_chain_for_everything_it_asks_of_the_store(
     if name != "vault init":
         _fill(command, passphrase=name in ("vault unlock", "vault lock"))
     (tmp_path / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    if name in NEEDS_PROJECT:
+    if name in (*NEEDS_PROJECT, "push"):
         (tmp_path / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.TOKEN]\n')
     if name == "rule remove":
         (tmp_path / "factorywager.toml").write_text(

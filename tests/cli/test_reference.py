@@ -161,6 +161,11 @@ _EXAMPLES: dict[str, list[tuple[str, ...]]] = {
     "setup": [("init",), ("setup", "--dry-run")],
     "explain": [("init",), ("explain", "OTHER")],
     "export": [("init",), ("export", "--unset")],
+    "push": [
+        ("init",),
+        ("set", "JWT_SECRET", "a"),
+        ("push", "command", "--only", "JWT_SECRET", "-y", "true", "{name}"),
+    ],
     "inject": [("inject", ".env")],
     "hook": [("hook", "bash")],
     "allow": [("init",), ("allow",)],

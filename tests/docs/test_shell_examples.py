@@ -58,7 +58,7 @@ _UNTYPED: Final = {
     "docker run -it --init -v fw-data": "the same",
     "fw run -- docker compose up": "needs a Docker engine; tests/platforms/places resolves the files with Compose",
     "fw run -- docker build --secret": "needs a Docker engine",
-    "fw get API_TOKEN | gh secret set": "needs a GitHub repository; tests/platforms/places runs it with a mock of gh",
+    "fw push github --only API_TOKEN": "needs a GitHub repository; tests/platforms/places runs it with a mock of gh",
     'ssh-keygen -q -t ed25519 -N "" -C ci': "the same",
     "fw team add ci ~/ci-key.pub": "the same",
     "gh secret set FW_TEAM_KEY": "the same",

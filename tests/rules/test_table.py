@@ -161,6 +161,23 @@ def check_protect(world):
         assert world.user.do(f"get -n {TOKEN} --no-input") == world.values[TOKEN]
 
 
+def check_push(world):
+    """The host is a folder with a file for each secret."""
+    host, names = world.folder / "host", [word for name in world.values for word in ("--only", name)]
+    host.mkdir()
+    profile = world.user.env.get("FACTORYWAGER_PROFILE", "default")
+    world.user.do(["push", "command", "--profile", profile, *names, "--yes", "--", "tee", host / "{name}"])
+    assert {file.name: file.read_text() for file in host.iterdir()} == world.values
+    world.user.do("push --check")
+    assert "old value" not in world.user.fw("status").err
+    done = world.user.fw(f"set {PASSWORD}", make_value("not pushed"))
+    assert f"still has the old value of {PASSWORD}" in done.err, done
+    assert world.user.fw("push --check").status == 20
+    world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
+    world.user.do("push --check")
+    world.user.do("push command --forget")
+
+
 def check_integrate_undo(world):
     credentials = world.user.home / ".git-credentials"
     credentials.write_text(line := f"https://ada:{make_value('git')}@git.example.com\n")
@@ -180,10 +197,11 @@ def check_import_undo(world):
 
 READING = (check_run, check_get, check_export, check_list, check_status, check_ui, check_explain)
 SCANNING = (check_scan, check_commit_hook)
-CHANGING = (check_rotate, check_set, check_delete, check_protect, check_integrate_undo)
+CHANGING = (check_push, check_rotate, check_set, check_delete, check_protect, check_integrate_undo)
 
 # Where a check cannot hold: the commands that must fail instead, and a word of their message.
 REJECTED = {
+    (FarSide, check_push): (f"push command --profile default --only {TOKEN} --yes -- tee {{name}}", "read-only"),
     (FarSide, check_rotate): (f"rotate {TOKEN} --driver generated", "read-only"),
     (FarSide, check_set): (f"set {TOKEN}", "read-only"),
     (FarSide, check_delete): (f"delete {TOKEN}", "read-only"),

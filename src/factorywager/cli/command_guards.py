@@ -10,7 +10,7 @@ _WRITING_COMMANDS: Final = frozenset(
     {
         *("set", "edit", "rename", "delete", "restore", "purge", "protect", "adopt", "rotate", "revoke"),
         *("import", "migrate", "setup", "store-token", "store-db", "generate-jwt"),
-        *("sync apply", "sync watch", "sync undo", "team push", "team pull"),
+        *("sync apply", "sync watch", "sync undo", "team push", "team pull", "push"),
     }
 )
 
@@ -32,7 +32,7 @@ _REVEALING_OPTIONS: Final = {
     **dict.fromkeys(("import", "migrate"), ("undo",)),  # which write the values back to files
     "vault backup": ("sheet", "split"),
 }
-_POLICY_COMMANDS: Final = frozenset({"allow", "rule add", "rule remove", "project remove", "team push"})
+_POLICY_COMMANDS: Final = frozenset({"allow", "rule add", "rule remove", "project remove", "team push", "push"})
 
 
 def check_command_allowed(command: str, options: object, typed: str) -> None:

@@ -16,7 +16,7 @@ class Description(NamedTuple):
 
 # The top-level commands and groups that `fw help` lists, under their headings.
 SECTIONS: Final = {
-    "Use secrets in a project": ("import", "run", "setup", "check", "export"),
+    "Use secrets in a project": ("import", "run", "setup", "check", "export", "push"),
     "Manage secrets": ("set", "get", "list", "delete", "status", "ui"),
     "Keep them safe": ("scan", "checkup", "rotate", "protect"),
     "More": ("agent", "team", "integrate", "secret", "project", "store", "audit", "doctor"),
@@ -33,6 +33,7 @@ DESCRIPTIONS: Final = {
     "export": Description(
         "print the project's variables for a shell or a file", "--secrets --format dotenv --output /run/app.env"
     ),
+    "push": Description("send the project's secrets to GitHub, Vercel or another host", "vercel --profile production"),
     "set": Description("store a secret", "STRIPE_KEY"),
     "get": Description("print a secret's value", "STRIPE_KEY --copy"),
     "list": Description("list secrets without their values", "'STRIPE_*'"),

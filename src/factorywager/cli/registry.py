@@ -42,6 +42,7 @@ _FOLDERS: Final = {
     "addons.forwarding": "ssh, forward",
     "addons.integrations": "integrate, helper, agent install, agent uninstall",
     "addons.scan": "scan, prove",
+    "addons.push": "push",
     "addons.ui": "ui",
     "addons.demo": "demo",
     "addons.bench": "bench",

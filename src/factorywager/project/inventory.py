@@ -138,7 +138,7 @@ class Inventory:
             if known.setdefault(key, place) is place:
                 self.places.append(place)
 
-    def _add_places_of(self, resolver: Resolver, names: Collection[str] | None) -> Flow[None]:
+    def _add_places_of(self, resolver: Resolver, names: Collection[str] | None, callers_first: bool) -> Flow[None]:
         """Add the places of one folder and profile."""
         is_selected, deadline = resolver is self.resolvers[0], Deadline(resolver.operations.timeout)
         wanted = [
@@ -146,7 +146,7 @@ class Inventory:
             for name, each in resolver.manifest.declarations.items()
             if each.compose is None and (names is None or name in names)
         ]
-        found = {each.variable: list(_find_caller_value(resolver, each)) for each in wanted}
+        found = {each.variable: list(_find_caller_value(resolver, each)) if callers_first else [] for each in wanted}
         to_query = [resolver.dotenv.skip_stale(each) for each in wanted]
         if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED:
             to_query = yield from _find_forwarded(resolver, to_query, found)
@@ -257,20 +257,21 @@ class Inventory:
 
 
 def take_inventory(
-    resolver: Resolver, names: Collection[str] | None = None, *, everywhere: bool = True
+    resolver: Resolver, names: Collection[str] | None = None, *, everywhere: bool = True, callers_first: bool = True
 ) -> Flow[Inventory]:
     """Find the places of a project's declared variables. A source that fails is listed with its error.
 
     Args:
         names: only these variables.
         everywhere: whether to include the other profiles (and so the mode files) and the members of a monorepo.
+        callers_first: see `Resolver.resolve_all`.
     """
     inventory = Inventory(resolver)
     try:
         if everywhere:
             inventory._open_others()
         for each in inventory.resolvers:
-            yield from inventory._add_places_of(each, names)
+            yield from inventory._add_places_of(each, names, callers_first)
     except BaseException:
         inventory.close()
         raise

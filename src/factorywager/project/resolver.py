@@ -128,6 +128,14 @@ class Resolver:
         Raises:
             NotFoundError, ArgumentValueError, AccessDeniedError: see `project.load_project`.
         """
+        active = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]
+        if profile is None and active:
+            with suppress(ArgumentValueError):
+                return self.open_profiles(directory, active)
+        return self.open_profiles(directory, [profile] if profile else ())
+
+    def open_profiles(self, directory: str, profiles: Sequence[str]) -> Resolver:
+        """Like `open_other`, with exactly these profiles."""
         from ..model import __version__
         from .project import load_project
 
@@ -136,11 +144,7 @@ class Resolver:
 
             return Trust().is_allowed(other)
 
-        active = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]
-        other = load_project(directory, [profile] if profile else (), self._environment, __version__)
-        if profile is None and active:
-            with suppress(ArgumentValueError):
-                other = load_project(directory, active, self._environment, __version__)
+        other = load_project(directory, profiles, self._environment, __version__)
         return Resolver(
             other,
             self.operations,
@@ -149,6 +153,19 @@ class Resolver:
             allowed=is_allowed,
             settings=self._settings,
         )
+
+    def open_with(self, kind: type[Resolver], operations: Operations) -> Resolver:
+        """A resolver for the same project that reads through other operations; the caller closes it."""
+        other = kind(
+            self.project,
+            operations,
+            environment=self._environment,
+            timeout=self._timeout,
+            allowed=self.is_allowed,
+            settings=self._settings,
+        )
+        other.dotenv = self.dotenv
+        return other
 
     def open_members(self) -> Iterator[Resolver]:
         """Resolvers for the imported apps below this project's folder; the caller closes each.
@@ -264,15 +281,8 @@ class Resolver:
         check_declared(self.manifest, names)
         operations = self.operations.unprompted()
         operations.interactive = False
-        quiet = Resolver(
-            self.project,
-            operations,
-            environment=self._environment,
-            timeout=self._timeout,
-            allowed=self.is_allowed,
-            settings=self._settings,
-        )
-        quiet.inheritance, quiet.dotenv, quiet.differing = self.inheritance, self.dotenv, self.differing
+        quiet = self.open_with(Resolver, operations)
+        quiet.inheritance, quiet.differing = self.inheritance, self.differing
         try:
             found = yield from self.inheritance.resolve_reusable(quiet, names, callers_first=callers_first)
         finally:

@@ -19,8 +19,11 @@ ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/guides/github-actions.md").read_text()
 TOKEN = "example-token-17-aZ93kQ"
 
-# Mocks of `gh secret set NAME`, and of `npm`, whose test prints the secret.
-_GH = 'gh() { cat > "$SECRETS/$3"; }\n'
+# Mocks of `gh secret set NAME` and `gh secret list`, and of `npm`, whose test prints the secret.
+_GH = """#!/bin/sh
+if [ "$2" = set ]; then cat > "$SECRETS/$3"; exit; fi
+echo "[$(ls "$SECRETS" | sed 's/.*/{"name": "&", "updatedAt": "today"}/' | paste -sd,)]"
+"""
 _NPM = '#!/bin/sh\nif [ "$1" = test ]; then echo "token: $API_TOKEN"; else test -z "$API_TOKEN"; fi\n'
 _COMMIT = "git add . && git -c user.name=Alice -c user.email=alice@example.com commit -qm change"
 
@@ -42,7 +45,7 @@ def _load_workflow(*, team: bool) -> dict[Any, Any]:
 
 
 def _run_on_laptop(laptop: CommandLine, script: str) -> None:
-    done = laptop.shell(f"set -e\n{_GH}{script}")
+    done = laptop.shell(f"set -e\n{script}")
     assert done.status == 0, done.err
 
 
@@ -54,6 +57,9 @@ def laptop(command: CommandLine) -> CommandLine:
         (root / name).mkdir()
     laptop = CommandLine(root / "shop")
     laptop.env |= {"SECRETS": str(root / "secrets"), "HOME": str(root / "laptop")}
+    laptop.env["PATH"] = f"{root / 'laptop'}:{laptop.env['PATH']}"
+    (root / "laptop/gh").write_text(_GH)
+    (root / "laptop/gh").chmod(0o755)
     (laptop.directory / "factorywager.toml").write_text(_find_block("toml", "[project]"))
     (laptop.directory / "app.js").write_text("connect(process.env.API_TOKEN);\n")
     _run_on_laptop(laptop, f"git init -q && {_COMMIT}")
@@ -97,7 +103,7 @@ def _share_with_ci(laptop: CommandLine, *, team: bool) -> None:
         _run_on_laptop(laptop, f"fw team init alice && printf {TOKEN} | fw set --store team API_TOKEN")
         _run_on_laptop(laptop, _find_block("sh", "fw team add") + _COMMIT)
     else:
-        _run_on_laptop(laptop, f"printf {TOKEN} | fw set API_TOKEN\n{_find_block('sh', 'fw get')}")
+        _run_on_laptop(laptop, f"printf {TOKEN} | fw set API_TOKEN\n{_find_block('sh', 'fw push').strip()} --yes")
 
 
 @pytest.mark.parametrize("team", [False, True], ids=["repository secrets", "team file"])

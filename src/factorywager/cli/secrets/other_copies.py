@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
+from ...model.home import records_home
 from ...model.shell import quote_argument
 from ..project import current
 
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
-    """Name the copies in the team file (or in the user's store, if an entry is the team's), and the sync remotes.
+    """Name the copies in the team file (or the user's store, for an entry of the team), on remotes and on hosts.
 
     Args:
         changes: see `ChangeLog.entries`.
@@ -30,6 +32,21 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
         _report_remotes(session, changes)
+    with suppress(FactoryWagerError):
+        _report_hosts(session, changes)
+
+
+def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Name the hosts to which `fw push` has sent the old values."""
+    if session.dry_run or session.command == "protect" or not os.path.isdir(records_home("pushes", session.store)):
+        return
+    if (manifest := current.manifest(session)) is not None and any(
+        f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services
+    ):
+        from ...project.pushed_copies import describe_old_copies
+
+        for text in session.run(describe_old_copies(current.resolver(session))):
+            session.output.warning(text)
 
 
 def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:

@@ -17,6 +17,7 @@ from ...model.plurals import format_count
 from ...model.ref import describe_store, escape_text
 from ...model.shell import chain_commands, join_arguments, quote_argument
 from ...project.dotenv.layout import DotenvLayout
+from ...project.dotenv.modes import is_loaded_in
 from ...system.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from .documents import Migrated
 
 _MAX_FILES: Final = 8  # files in a hint
+_DEPLOYED_MODES: Final = {"production", "staging", "preview"}
 _WIDTH: Final = 80  # columns of a usual terminal
 _EXPLANATIONS: Final = {
     OTHERS_STAY: "its value is overridden and was not stored; delete that line",
@@ -217,7 +219,14 @@ class ImportReport:
                 start = find_start_command(os.path.realpath(os.curdir))
             run = f"{format_run(self._session, apps)} -- {start or 'COMMAND'}"
             yield f"Start your app:      {chain_commands(run, directory=where)}"
+            if deployed := self._find_production_files():
+                yield f"Deploy:              fw push (do not upload {join_names(deployed)}; see docs/guides/deploy.md)"
             yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
+
+    def _find_production_files(self) -> list[str]:
+        """Return the rewritten files that people upload to a host, which would now overwrite its secrets."""
+        paths = dict.fromkeys(move.file.display_path for move in self._moved)
+        return [path for path in paths if is_loaded_in(os.path.basename(path), os.curdir, _DEPLOYED_MODES)]
 
     def _build_document(self) -> Migrated:
         files = self._gathered.files

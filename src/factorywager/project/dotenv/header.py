@@ -11,7 +11,7 @@ from .lines import index_lines
 # `remove_header` looks for these exact lines, so it must keep recognizing them if they are ever reworded.
 HEADER: Final = (
     "# The secrets are stored by FactoryWager. Start the app with: fw run -- COMMAND",
-    "# Do not upload this file to a server or hosting service: it lacks the secrets.",
+    "# Do not upload this file: use fw push instead, as the Deploy guide explains.",
 )
 
 _BOM: Final = "\ufeff"

@@ -8,7 +8,7 @@ In a project, it covers every profile, app and source, such as the team file, an
 gives the warnings of `fw check` about imported dotenv files. Pass one or more PATHs to also scan them for plaintext
 copies. Exits with 21 if a source could not be read, or part of a PATH could not be scanned.
 
-It warns when a backup timer has saved nothing for three days.
+It warns when a host still has an old value from `fw push`, and when a backup timer has saved nothing for three days.
 
 `--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
 that have no expiry or rotation date.

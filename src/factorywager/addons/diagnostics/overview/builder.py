@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError, UnavailableError
 from ....flow import Flow
 from ....model import Info, Ref
 from ....model.settings import FORWARDED, Settings
@@ -93,6 +93,7 @@ class OverviewBuilder:
         yield "leaks", self._load_leaks()
         yield "the team file", self._check_team_file()
         yield "the dotenv files", self._search_dotenv_files()
+        yield "the pushed secrets", self._check_pushes()
         yield "the git hooks", self._check_git_hooks()
         yield "the backup timers", self._check_timers()
         yield "plaintext copies", self._scan_for_copies()
@@ -262,6 +263,19 @@ class OverviewBuilder:
             self._add(warnings=(yield from find_dotenv_warnings(resolver)))
         except ArgumentValueError as error:  # an app's manifest
             self.record_failure("the dotenv files", error)
+
+    def _check_pushes(self) -> Flow[None]:
+        resolver = self._find_resolver() if self.subject.in_project else None
+        if resolver is None:
+            return
+        from ....project.pushed_copies import describe_old_copies
+
+        try:
+            found = yield from describe_old_copies(resolver)
+        except (CorruptError, UnavailableError) as error:  # the records
+            self.record_failure("the pushed secrets", error)
+        else:
+            self._add(warnings=[*self.overview.warnings, *found])
 
     def _check_timers(self) -> Flow[None]:
         from ...backup.timer_warnings import find_timer_warnings

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_declared_variable, format_command_argument
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import CanceledError, FactoryWagerError
+from ....errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from ....model.plurals import format_count
 from ....model.ref import describe_store
 from ....model.ref import escape_text as escape
 from ....model.reference import format_reference
+from ....project.pushed_copies import describe_record
+from ....records.pushes import PushRecord, PushRecords
 from ..checklist import Checklist, Step
 from . import revoking
 from .report import describe_rotation
@@ -22,6 +27,7 @@ from .report import describe_rotation
 if TYPE_CHECKING:
     from ....cli.session import Session
     from ....model import Ref
+    from ....project.resolver import Resolver
     from ..rotations import Rotations, RotationTask
     from .documents import RotationsShown
     from .rotate import Options
@@ -190,6 +196,8 @@ class IncidentRotation:
             notes[0] += "; run this command again in a terminal to continue" if has_run else "; nothing was changed"
         else:
             notes[0] += "; nothing was changed: run this in a terminal, or add --yes to rotate what needs no input"
+        for text in self._describe_hosts():
+            session.output.warning(text)
         return Result(
             lambda: {
                 "store": session.store,
@@ -202,6 +210,23 @@ class IncidentRotation:
             note=[*notes, _AFTERWARDS.format(store=describe_store(session.store))],
             status=EXIT_NEEDS_ATTENTION if left and not session.dry_run else 0,
         )
+
+    def _describe_hosts(self) -> list[str]:
+        """Name the hosts that still have a replaced value, in every project that has been pushed."""
+        session, warnings = self._session, []
+
+        def open_resolver(record: PushRecord) -> Resolver:
+            directory = os.path.join(record.root, record.target.folder)
+            return current.create_resolver(session, current.load_project(session, record.target.profiles, directory))
+
+        for records in PushRecords.list_all(session.store):
+            try:
+                for record in records.read():
+                    found = session.run(describe_record(record, partial(open_resolver, record)))
+                    warnings += [f"in {record.root}: {text}" for text in found]
+            except (CorruptError, UnavailableError) as error:
+                warnings.append(error.message)
+        return warnings
 
 
 def _list_open(steps: Mapping[Ref, Step]) -> list[Ref]:

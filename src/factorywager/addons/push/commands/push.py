@@ -1,0 +1,209 @@
+"""Send the project's secrets to GitHub Actions, Vercel, Cloudflare Workers, Fly.io or a command.
+
+It runs the host's own CLI, with your login, and adds the arguments after `--` to each call. It shows a plan and asks
+first. Values that the profile inherits, or that come from your shell, are sent only if you name them with `--only`.
+Without HOST, it updates every target that you have pushed to before.
+
+For another host, give a command that reads the value from standard input, with {name} for the secret's name:
+`fw push command --profile production -- railway variable set {name} --stdin`.
+
+Exits with 22 if a secret was skipped. With `--check`, exits with 20 if a host is out of date.
+"""
+
+from __future__ import annotations
+
+from contextlib import ExitStack, closing
+from itertools import product
+from typing import TYPE_CHECKING
+
+from ....cli.options import DryRunOptions, ScopedOptions, flag, option, optional, remaining, repeated
+from ....cli.project import current
+from ....cli.results import Result
+from ....cli.session import Session
+from ....cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
+from ....cli.terminal.interrupts import guarantee_cleanup
+from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
+from ....model.plurals import format_count
+from ....project.pushed_copies import locate_records
+from ....records import keys
+from ....records.fingerprints import Fingerprints
+from ..hosts import HOSTS
+from ..plan import PushRequest
+from ..pushing import Push
+from .targets import build_record, select_records
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ....records.pushes import PushRecord, PushRecords
+    from .documents import Pushed, PushTargetShown
+
+
+def _parse_host(text: str) -> str:
+    if text not in HOSTS:
+        raise ArgumentValueError(f"choose from: {', '.join(HOSTS)}")
+    return text
+
+
+class Options(DryRunOptions, ScopedOptions):
+    EXCLUSIVE = (("check", "forget"), *product(("check", "forget"), ("force", "prune")))
+
+    host: str | None = optional("HOST", f"{', '.join(HOSTS)} (default: every earlier target)", read=_parse_host)
+    arguments: tuple[str, ...] = remaining("ARG", "after --: options for the host's CLI, or the command")
+    only: tuple[str, ...] = repeated("--only", "NAME", "push only this secret, even if it is inherited (repeatable)")
+    environment: str | None = option("--environment", "NAME", "Vercel's environment (default: the profile's name)")
+    check: bool = flag("--check", help="report whether earlier targets are out of date")
+    force: bool = flag("--force", help="overwrite secrets that were set or changed on the host")
+    prune: bool = flag("--prune", help="delete secrets that you pushed and have since removed")
+    forget: bool = flag("--forget", help="stop tracking a target, or with --only a secret; the host is not changed")
+    yes: bool = flag("--yes", "-y", help="do not ask before pushing")
+
+
+def run(session: Session, options: Options) -> Result[Pushed]:
+    resolver = current.resolver(session)
+    records = session.run(locate_records(resolver))
+    is_read_only = options.check or options.dry_run
+    is_named = options.host is not None and not (options.check or options.forget)
+    with ExitStack() as cleanup:
+        if not is_read_only:
+            cleanup.enter_context(closing(session.run(records.lock(session.start_deadline()))))
+        if is_named:
+            targets = [build_record(session, options, resolver.project, records.read())]
+        else:
+            targets = select_records(session, options, resolver.project, records.read())
+        request = PushRequest(options.only, options.force, options.prune)
+        pushes = [cleanup.enter_context(closing(Push(session, each, request))) for each in targets]
+        errors: dict[Push, FactoryWagerError] = {}
+        if options.forget:
+            _forget_targets(session, options, records, targets)
+        else:
+            key = session.run((keys.find if is_read_only else keys.obtain)(session.operations)) or Fingerprints()
+            cleanup.callback(key.wipe)
+            for push in pushes:  # all of them first, so that one prompt names every protected secret
+                try:
+                    push.read_values(resolver, key)
+                except FactoryWagerError as error:
+                    errors[push] = error
+            _push_targets(session, options, records, pushes, errors)
+    steps = [step for push in pushes for step in push.steps]
+    if options.check:
+        status = EXIT_FOUND if any(step.is_outdated for step in steps) else 0
+    else:
+        is_skipped = any(step.action == "skip" and (is_named or step.is_outdated) for step in steps)
+        status = EXIT_NEEDS_ATTENTION if is_skipped else 0
+    shown = [_describe_push(push, errors.get(push)) for push in pushes]
+    for push, failure in errors.items() if len(pushes) > 1 else ():
+        session.output.note(f"{push.record.label} failed: {failure.message}")
+    return Result(
+        lambda: {"targets": shown, "dry_run": is_read_only}, status=status, failure=next(iter(errors.values()), None)
+    )
+
+
+def _push_targets(
+    session: Session,
+    options: Options,
+    records: PushRecords,
+    pushes: Sequence[Push],
+    errors: dict[Push, FactoryWagerError],
+) -> None:
+    """Push to each target that has no error yet. One that fails or is declined does not stop the others."""
+    is_read_only = options.check or options.dry_run
+    for push in (each for each in pushes if each not in errors):
+        try:
+            session.output.progress(f"checking {push.record.label}")
+            try:
+                push.make_plan(unlock=not is_read_only)
+            finally:
+                session.output.progress(None)
+            _show_plan(session, push)
+            if not is_read_only:
+                _apply_plan(session, options, records, push)
+            elif changes := _count_changes(push):
+                session.output.note(f"Would make {changes} on {push.record.label}.")
+        except FactoryWagerError as error:
+            errors[push] = error
+
+
+def _show_plan(session: Session, push: Push) -> None:
+    output, label = session.output, push.record.label
+    rows = [
+        (step.name, f"{step.action}: {step.detail}" if step.detail else step.action)
+        for step in push.steps
+        if step.action != "unchanged"
+    ]
+    if not any(step.is_outdated for step in push.steps):
+        is_current = any(step.action == "unchanged" for step in push.steps)
+        output.note(f"{label} is up to date." if is_current else f"Nothing to push to {label}.")
+    else:
+        output.note(f"{label}:")
+    if output.as_json:  # the document comes last, and the user may have to answer before that
+        for name, change in rows:
+            output.note(f"{name}  {change}")
+    elif rows:
+        output.table(("NAME", "CHANGE"), rows)
+
+
+def _apply_plan(session: Session, options: Options, records: PushRecords, push: Push) -> None:
+    changes, label = _count_changes(push), push.record.label
+    if changes and not options.yes:
+        if not session.at_terminal:
+            raise ArgumentValueError("nothing was pushed, because there is no terminal to ask at", hint="add --yes")
+        if not session.prompts.confirm(f"{push.host.caution} Make {changes} on {label}?".lstrip()):
+            raise CanceledError("nothing was pushed")
+        push.require_unchanged_host()
+    with guarantee_cleanup(lambda: _report_push(session, push)):
+        push.apply(records)
+
+
+def _report_push(session: Session, push: Push) -> None:
+    session.output.progress(None)
+    label = push.record.label
+    deleted = sum(step.action == "delete" and step.name in push.done for step in push.steps)
+    counts = {"Pushed {} to {}.": len(push.done) - deleted, "Deleted {} from {}.": deleted}
+    if push.done:
+        sentences = [text.format(format_count(count, "secret"), label) for text, count in counts.items() if count]
+        session.output.note(" ".join([*sentences, push.host.afterwards]).rstrip())
+    if left := [step.name for step in push.steps if step.is_change and step.name not in push.done]:
+        session.output.warning(f"not confirmed on {label}: {', '.join(left)}")
+
+
+def _count_changes(push: Push) -> str:
+    count = sum(step.is_change for step in push.steps)
+    return format_count(count, "change") if count else ""
+
+
+def _forget_targets(session: Session, options: Options, records: PushRecords, targets: Sequence[PushRecord]) -> None:
+    if options.host is None and not options.only:
+        raise ArgumentValueError("--forget needs a host or --only", hint="run `fw push --check` to see the targets")
+    for name in options.only:
+        if not any(name in record.secrets for record in targets):
+            raise ArgumentValueError(f"{name} has not been pushed there", hint="run `fw push --check`")
+    for record in targets:
+        names = [name for name in record.secrets if not options.only or name in options.only]
+        if not options.dry_run:
+            records.save(record._replace(secrets={k: each for k, each in record.secrets.items() if k not in names}))
+        if names:
+            subject = f"{', '.join(names)} on {record.label}" if options.only else record.label
+            session.output.note(f"{options.tense('forgot', 'forget').capitalize()} {subject}. The host is unchanged.")
+
+
+def _describe_push(push: Push, error: FactoryWagerError | None) -> PushTargetShown:
+    target = push.record.target
+    return {
+        "host": target.host,
+        "profile": target.profiles[-1],
+        "environment": target.environment or None,
+        "folder": target.folder,
+        "arguments": list(target.arguments),
+        "secrets": [
+            {
+                "name": step.name,
+                "action": step.action,
+                "reason": step.reason,
+                "detail": step.detail,
+                "done": step.name in push.done,
+            }
+            for step in push.steps
+        ],
+        "error": None if error is None else error.message,
+    }

@@ -1,0 +1,102 @@
+"""Find the hosts that still have an old value, from the records of `fw push`. No host is contacted."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from contextlib import closing
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ..errors import CanceledError, FactoryWagerError, NotFoundError
+from ..records import keys
+from ..records.pushes import PushRecord, PushRecords
+from .outcome import ValueStatus, wipe_outcomes
+
+if TYPE_CHECKING:
+    from ..flow import Flow
+    from .local_values import LocalValue
+    from .resolver import Resolver
+
+
+def locate_records(resolver: Resolver) -> Flow[PushRecords]:
+    """Return the records of a project, which its profiles, its worktrees and the apps of a monorepo share."""
+    store = yield from resolver.operations.serving(resolver.operations.terms())
+    return PushRecords.locate(store.name, resolver.manifest.document["services"][0])
+
+
+def open_target(resolver: Resolver, record: PushRecord) -> Resolver:
+    """Return the resolver of a target's folder and profile, in the given checkout. The caller closes it."""
+    directory = os.path.normpath(os.path.join(resolver.project.root, record.target.folder))
+    if not os.path.isdir(directory):
+        raise NotFoundError(
+            f"the folder {record.target.folder} does not exist",
+            hint=f"if it is gone for good, run `fw push {record.target.host} --forget`",
+        )
+    return resolver.open_profiles(directory, record.target.profiles)
+
+
+def is_removed(local: LocalValue | None, pushed_origin: str, fingerprint: str) -> bool:
+    """Whether a pushed secret is gone from the profile. An inherited value does not replace the profile's own."""
+    if local is None:
+        return True
+    if local.origin == "dotenv":
+        return False
+    if local.outcome.status in (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL, ValueStatus.WOULD_GENERATE):
+        return pushed_origin != "environment"  # that was another shell's
+    return (pushed_origin, local.origin) == ("profile", "inherited") and local.fingerprint not in (None, fingerprint)
+
+
+def describe_old_copies(resolver: Resolver) -> Flow[list[str]]:
+    """Return a warning for each of the project's targets that has an old or deleted value, or cannot be checked.
+
+    Nothing is unlocked, and no command source runs.
+    """
+    warnings = []
+    for record in (yield from locate_records(resolver)).read():
+        warnings += yield from describe_record(record, partial(open_target, resolver, record))
+    return warnings
+
+
+def describe_record(record: PushRecord, open_resolver: Callable[[], Resolver]) -> Flow[list[str]]:
+    """Like `describe_old_copies`, for one target."""
+    try:
+        with closing(open_resolver()) as resolver:
+            return (yield from _compare_record(resolver, record))
+    except CanceledError:
+        raise
+    except FactoryWagerError as error:
+        return [f"{record.label} may have old values ({error.message}); run `fw push --check`"]
+
+
+def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
+    from .local_values import are_comparable, read_local_values
+
+    if (key := (yield from keys.find(resolver.operations))) is None:
+        raise NotFoundError("the store has no fingerprint key")
+    declared = resolver.manifest.declarations
+    skipped = {name for name in record.secrets if name in declared and _may_run_command(resolver, name)}
+    names = [name for name in record.secrets if name in declared and name not in skipped]
+    values = yield from read_local_values(resolver, names, key)
+    wipe_outcomes({name: each.outcome for name, each in values.items()})
+    found: dict[str, list[str]] = {}
+    for name, pushed in record.secrets.items():
+        local = values.get(name)
+        if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
+            continue
+        if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
+            text = "still has {}, which you removed; run `fw push --prune` to delete it there"
+        elif local.fingerprint is not None and are_comparable(local.fingerprint, pushed.fingerprint):
+            text = "still has the old value of {}; run `fw push` to update it"
+        elif local.fingerprint is None and pushed.origin == "environment":
+            continue
+        else:
+            text = "may have an old value of {}; run `fw push` to be sure"
+        found.setdefault(text, []).append(name)
+    return [f"{record.label} {text.format(', '.join(names))}" for text, names in found.items()]
+
+
+def _may_run_command(resolver: Resolver, name: str) -> bool:
+    manifest = resolver.manifest
+    chains = (manifest.declarations[each].chain for each in resolver.list_inputs([name]))
+    return any(manifest.sources[item.source]["kind"] == "command" for chain in chains for item in chain)

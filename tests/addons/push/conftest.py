@@ -1,0 +1,22 @@
+"""A project before its import, after it, and after its first push."""
+
+import pytest
+
+from .project import VERCEL, Shop
+
+
+@pytest.fixture
+def empty(command):
+    return Shop(command)
+
+
+@pytest.fixture
+def shop(empty):
+    empty.import_files()
+    return empty
+
+
+@pytest.fixture
+def pushed(shop):
+    shop.fw(f"push {VERCEL}", 22)
+    return shop

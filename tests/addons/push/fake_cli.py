@@ -1,0 +1,64 @@
+"""A stand-in for gh, vercel, wrangler, fly and a custom command, which keeps the host's secrets in a JSON file.
+
+Usage: fake_cli.py STATE PROGRAM ARGUMENT...; ``faults`` in the state maps a secret's name, or ``list``, to a failure.
+"""
+
+import hashlib
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+path, program, *words = sys.argv[1:]
+state = json.loads(Path(path).read_text())
+secrets, faults = state["secrets"], state["faults"]
+state["calls"].append({"argv": [program, *words], "cwd": os.getcwd(), "token": os.environ.get("VERCEL_TOKEN")})
+
+
+def print_list():
+    if "list" in faults:
+        sys.exit(faults["list"])
+    if program == "vercel":
+        print(json.dumps({"envs": [{"key": name, "updatedAt": each["time"]} for name, each in secrets.items()]}))
+    else:
+        rows = [
+            {"name": name, "updatedAt": each["time"], "digest": hashlib.sha256(each["value"].encode()).hexdigest()}
+            for name, each in secrets.items()
+        ]
+        print(json.dumps(rows))
+
+
+def change_secret(name, value):
+    fault = faults.get(name)
+    if fault == "deny":
+        sys.exit(f"\x1b[31mdenied:\x1b[0m {value}")
+    if fault in ("SIGTERM", "SIGINT", "SIGKILL"):
+        os.kill(os.getppid(), getattr(signal, fault))
+        os._exit(1) if fault == "SIGKILL" else signal.pause()  # the test goes on, so the state must not be written
+    if fault == "hang":
+        signal.pause()
+    if fault == "flood":
+        sys.exit(value)
+    if fault != "ignore":
+        state["time"] += 1
+        secrets.pop(name, None)
+        if value is not None:
+            secrets[name] = {"value": value, "time": state["time"]}
+
+
+try:
+    given = sys.stdin.buffer.read().decode()
+    if program == "deploy":
+        change_secret(words[0], given)
+    elif words[1] in ("list", "ls"):
+        print_list()
+    elif words[1] == "bulk":
+        for item in json.loads(given).items():
+            change_secret(*item)
+    elif program == "fly":
+        change_secret(words[3].removesuffix("=-"), given.strip() if words[1] == "set" else None)
+    else:
+        change_secret(words[2], given if words[1] in ("set", "add") else None)
+finally:
+    Path(path).write_text(json.dumps(state))

@@ -1,0 +1,50 @@
+"""`fw push` at a terminal, as docs/guides/deploy.md shows it, and the record in docs/reference/push.md."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from harness.terminal import at_terminal
+
+from .project import NEW, PRODUCTION
+
+pytestmark = pytest.mark.external
+
+DOCS = Path(__file__).parents[3] / "docs"
+
+
+def test_the_guide_shows_the_real_output(shop):
+    blocks = re.findall(r"^```console\n(.*?)^```", (DOCS / "guides/deploy.md").read_text(), re.M | re.S)
+    for line, *expected in (step.splitlines() for step in re.split(r"^\$ fw ", "".join(blocks), flags=re.M)[1:]):
+        if line.startswith("set"):
+            assert shop.fw(line, stdin=NEW).splitlines() == expected
+            continue
+        terminal = at_terminal(shop.command, *line.split())
+        terminal.expect("[y/N]")
+        terminal.type("y\r")
+        terminal.end()
+        assert [each for each in expected if each not in terminal.screen] == [], terminal.screen
+        assert "pushing to Vercel (production): 0 of " in terminal.screen
+    assert shop.values == PRODUCTION | {"STRIPE_SECRET_KEY": NEW}
+
+
+@pytest.mark.parametrize(("answer", "message"), [("", "nothing was pushed"), ("y", "MAIL_PASSWORD just changed")])
+def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answer, message):
+    terminal = at_terminal(shop.command, "push", "vercel", "--profile", "production")
+    terminal.expect("[y/N]")
+    shop.set_on_host("MAIL_PASSWORD", "theirs")
+    terminal.type(f"{answer}\r")
+    assert terminal.end() not in (0, 22)
+    assert (message in terminal.screen, shop.values) == (True, {"MAIL_PASSWORD": "theirs"}), terminal.screen
+
+
+def test_the_documented_record_can_be_read(pushed):
+    (example,) = re.findall(r"^```json\n(.*?)^```", (DOCS / "reference/push.md").read_text(), re.M | re.S)
+    real, documented = (json.loads(text)["targets"][0] for text in (pushed.record.read_text(), example))
+    assert documented | {"root": "", "secrets": ""} == real | {"root": "", "secrets": ""}
+    pushed.record.write_text(example)
+    assert pushed.plan("--check", 20)["MAIL_PASSWORD"] == "changed"

@@ -1,0 +1,289 @@
+"""`fw push` against fake CLIs: the plan, the records and the failures. The real CLIs are in test_real_*.py."""
+
+from __future__ import annotations
+
+import json
+import re
+import signal
+
+import pytest
+
+from factorywager.errors import ConflictError
+
+from .project import LIVE, MAIL, NEW, PRODUCTION, SESSION, VERCEL
+
+pytestmark = pytest.mark.external
+
+
+@pytest.mark.parametrize("host", ["github", "vercel", "cloudflare", "fly", "command -- deploy {name}"])
+def test_only_the_profiles_own_secrets_are_sent_and_only_once(shop, host):
+    first = shop.plan(f"--profile production --yes {host}", 22)
+    assert first == {"STRIPE_SECRET_KEY": "add", "MAIL_PASSWORD": "add", "SESSION_SECRET": "inherited"}
+    assert shop.values == PRODUCTION
+    assert "is up to date" in shop.fw("push --check")
+    shop.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
+    assert shop.plan("--check", 20)["STRIPE_SECRET_KEY"] == "update"
+    assert shop.plan("--yes") == first | {"STRIPE_SECRET_KEY": "update", "MAIL_PASSWORD": "unchanged"}
+    assert shop.values == PRODUCTION | {"STRIPE_SECRET_KEY": NEW}
+    written = json.dumps(shop.calls) + shop.record.read_text()
+    assert [value for value in (LIVE, MAIL, NEW) if value in written] == []
+
+
+def test_nothing_is_sent_without_consent(shop):
+    assert "add --yes" in shop.fw("push vercel --profile production", 2)
+    assert "Would make 2 changes" in shop.fw(f"push {VERCEL} --dry-run", 22)
+    assert "--profile production" in shop.fw("push cloudflare --yes", 2)
+    assert shop.values == {}
+    assert "has not been pushed" in shop.fw("push --check", 3)
+
+
+def test_the_hosts_own_values_need_force(shop):
+    shop.set_on_host("STRIPE_SECRET_KEY", "theirs")
+    shop.set_on_host("OTHER", "theirs")
+    assert shop.plan(VERCEL, 22)["STRIPE_SECRET_KEY"] == "exists"
+    shop.set_on_host("MAIL_PASSWORD", "theirs")
+    assert shop.plan("--yes --prune", 22)["MAIL_PASSWORD"] == "changed"
+    assert set(shop.values.values()) == {"theirs"}
+    shop.fw("push --yes --force --prune")
+    assert shop.values == PRODUCTION | {"OTHER": "theirs"}
+
+
+def test_a_deleted_value_is_not_replaced_by_the_development_one(pushed):
+    assert "still has STRIPE_SECRET_KEY" in pushed.fw("delete STRIPE_SECRET_KEY --profile production")
+    assert pushed.plan("--yes --force", 22)["STRIPE_SECRET_KEY"] == "removed"
+    assert pushed.values == PRODUCTION
+    assert pushed.plan("--yes --prune")["STRIPE_SECRET_KEY"] == "delete"
+    assert pushed.values == {"MAIL_PASSWORD": MAIL}
+    pushed.fw("push --check")
+
+
+def test_a_renamed_secret_is_added_and_its_old_name_pruned(empty):
+    empty.write_manifest("[secrets.OLD_KEY]\n", OLD_KEY=MAIL)
+    empty.fw("push github --profile default --yes")
+    empty.write_manifest('[secrets.NEW_KEY]\nname = "old-key"\n')
+    assert empty.plan("--yes", 22) == {"NEW_KEY": "add", "OLD_KEY": "removed"}
+    empty.set_on_host("OLD_KEY", "theirs")
+    assert empty.plan("--yes --prune", 22)["OLD_KEY"] == "changed"
+    empty.fw("push --yes --prune --force")
+    assert empty.values == {"NEW_KEY": MAIL}
+
+
+def test_an_inherited_value_needs_only_each_time(pushed):
+    pushed.fw(f"push {VERCEL} --only SESSION_SECRET")
+    assert pushed.plan("--check")["SESSION_SECRET"] == "unchanged"
+    assert "old value of SESSION_SECRET" in pushed.fw("set SESSION_SECRET", stdin="another-development-value")
+    assert pushed.plan("--yes --force --prune", 22)["SESSION_SECRET"] == "inherited"
+    assert pushed.values["SESSION_SECRET"] == SESSION
+    pushed.fw("push --check", 20)
+    pushed.fw("push --forget --only SESSION_SECRET")
+    pushed.fw("push --check")
+
+
+def test_a_target_keeps_its_selection_and_arguments(shop):
+    shop.fw("push github --profile production --only MAIL_PASSWORD --yes -- --repo acme/shop")
+    assert shop.plan("--yes") == {"MAIL_PASSWORD": "unchanged"}
+    assert {tuple(call["argv"][-2:]) for call in shop.calls} == {("--repo", "acme/shop")}
+
+
+def test_forget_leaves_the_host_alone(pushed):
+    calls = pushed.calls
+    pushed.fw("push --forget", 2)
+    assert "Would forget" in pushed.fw("push vercel --forget --dry-run")
+    assert "Forgot Vercel (production)" in pushed.fw("push vercel --forget")
+    pushed.fw("push --check", 3)
+    assert (pushed.values, pushed.calls) == (PRODUCTION, calls)
+
+
+def test_values_from_outside_the_profile_are_skipped(empty):
+    manifest = """
+        [sources.shared]
+        kind = "file"
+        path = "shared.env"
+        [secrets.PASSWORD]
+        [secrets.OWN]
+        [secrets.URL]
+        compose = "postgres://app:${PASSWORD}@db"
+        [secrets.OWN_URL]
+        compose = "postgres://app:${OWN}@db"
+        [secrets.FROM_SHELL]
+        [secrets.FROM_FILE]
+        chain = ["shared"]
+        [secrets.UNSET]
+        [secrets.OPTIONAL]
+        required = false
+        [secrets.PORT]
+        secret = false
+        default = "80"
+        [profiles.production]
+        inherits = ["default"]
+    """
+    empty.write_manifest(manifest, PASSWORD=SESSION)
+    (empty.root / "shared.env").write_text("FROM_FILE=example-value\n")
+    empty.fw("set OWN --profile production", stdin=MAIL)
+    assert empty.plan(VERCEL, 22, env={"FROM_SHELL": "example"}) == {
+        **dict.fromkeys(("PASSWORD", "URL", "FROM_FILE"), "inherited"),
+        **dict.fromkeys(("OWN", "OWN_URL"), "add"),
+        "FROM_SHELL": "environment",
+        "UNSET": "missing",
+    }
+    assert "cannot be pushed" in empty.fw(f"push {VERCEL} --only PORT", 2)
+    assert "old value of OWN, OWN_URL" in empty.fw("set OWN --profile production", stdin=NEW)
+
+
+def test_a_lease_is_never_requested(empty):
+    empty.write_manifest('[sources.temp]\nkind = "lease"\ncommand = ["false"]\n[secrets.TOKEN]\nchain = ["temp"]\n')
+    assert empty.plan("github --yes --only TOKEN", 22) == {"TOKEN": "lease"}
+
+
+def test_the_hosts_token_goes_to_its_cli_only(empty):
+    empty.write_manifest("[secrets.VERCEL_TOKEN]\n[secrets.KEY]\n", VERCEL_TOKEN=SESSION, KEY=MAIL)
+    empty.fw("push vercel --profile default --yes", 2)
+    empty.fw("push vercel --profile default --environment development --yes")
+    assert (empty.values, {call["token"] for call in empty.calls}) == ({"KEY": MAIL}, {SESSION})
+    assert "--sensitive" not in json.dumps(empty.calls)
+
+
+def test_a_denied_write_keeps_the_progress(shop):
+    shop.set_faults(MAIL_PASSWORD="deny")
+    said = shop.fw(f"push {VERCEL}", 17)
+    assert "denied:" in said
+    assert "not confirmed on Vercel (production): MAIL_PASSWORD" in said
+    assert MAIL not in said
+    shop.set_faults()
+    assert shop.plan("--yes") == {
+        "STRIPE_SECRET_KEY": "unchanged",
+        "MAIL_PASSWORD": "add",
+        "SESSION_SECRET": "inherited",
+    }
+
+
+@pytest.mark.parametrize("host", ["github", "vercel", "fly"])
+def test_exit_status_0_is_not_trusted(shop, host):
+    shop.fw(f"push {host} --profile production --yes", 22)
+    shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    shop.set_faults(MAIL_PASSWORD="ignore")
+    assert "shows no change to MAIL_PASSWORD" in shop.fw("push --yes", 17)
+    shop.fw("push --check", 20)
+
+
+@pytest.mark.parametrize(("name", "state"), [("SIGINT", "unchanged"), ("SIGTERM", "unchanged"), ("SIGKILL", "exists")])
+def test_a_killed_push_can_be_repeated(shop, name, state):
+    shop.set_faults(MAIL_PASSWORD=name)
+    number = getattr(signal, name)
+    assert shop.command.shell(f"fw push {VERCEL}").status in (-number, 128 + number)
+    shop.set_faults()
+    assert shop.plan(VERCEL, 22)["STRIPE_SECRET_KEY"] == state
+    assert shop.values == PRODUCTION
+
+
+def test_a_missing_cli_or_login_stops_before_any_write(shop):
+    shop.set_faults(list="please log in")
+    assert "please log in" in shop.fw(f"push {VERCEL}", 17)
+    (shop.bin / "vercel").unlink()
+    assert "install vercel" in shop.fw(f"push {VERCEL}", 17)
+    assert shop.values == {}
+
+
+def test_one_failing_target_does_not_stop_the_others(pushed):
+    pushed.fw("push command --profile production --yes --only MAIL_PASSWORD -- deploy {name}")
+    pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    pushed.set_faults(list="please log in")
+    assert "Vercel (production) failed" in pushed.fw("push --yes", 17)
+    assert pushed.values["MAIL_PASSWORD"] == NEW
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "vercel -- --token=abc",
+        "vercel production",
+        "command -- deploy",
+        "github --environment x",
+        "netlify",
+        "--scope x",
+    ],
+)
+def test_bad_arguments_start_no_cli(shop, line):
+    shop.fw(f"push --profile production --yes {line}", 2)
+    assert shop.calls == []
+
+
+def test_it_is_disabled_behind_the_broker(shop):
+    assert "disabled" in shop.fw(f"push {VERCEL}", 4, env={"FACTORYWAGER_BROKER": "http://127.0.0.1:1"})
+    assert shop.calls == []
+
+
+def test_a_damaged_or_newer_record_is_left_alone(pushed):
+    record = pushed.record
+    assert record.stat().st_mode & 0o777 == 0o600
+    for text, status in (('{"format": 2}', 10), ('{"format": 1, "targets": [{}]}', 14)):
+        record.write_text(text)
+        pushed.fw(f"push {VERCEL}", status)
+        pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+        assert record.read_text() == text
+
+
+@pytest.mark.parametrize("line", ["cloudflare", "vercel --environment production --only STRIPE_SECRET_KEY"])
+def test_development_values_need_their_profiles_name(shop, line):
+    assert "add --profile production" in shop.fw(f"push {line} --yes", 2)
+    shop.write_manifest("[secrets.STRIPE_SECRET_KEY]\n")
+    assert "--profile default" in shop.fw("push cloudflare --yes", 2)
+    assert shop.calls == []
+
+
+def test_a_hanging_cli_is_stopped_and_the_progress_kept(shop):
+    shop.set_faults(MAIL_PASSWORD="hang")
+    assert "vercel did not exit within 5 s" in shop.fw(f"push {VERCEL} --timeout 5", 11)
+    shop.set_faults()
+    plan = shop.plan("--yes")
+    assert (plan["STRIPE_SECRET_KEY"], plan["MAIL_PASSWORD"], shop.values) == ("unchanged", "add", PRODUCTION)
+
+
+def test_a_value_that_overflows_the_error_output_is_masked(empty):
+    empty.write_manifest("[secrets.KEY]\n", KEY="".join(f"{MAIL}{at}" for at in range(4000)))
+    empty.set_faults(KEY="flood")
+    assert MAIL not in empty.fw("push command --only KEY --yes -- deploy {name}", 17)
+
+
+def test_a_name_that_github_rejects_does_not_keep_it_out_of_date(empty):
+    empty.write_manifest("[secrets.GITHUB_KEY]\n[secrets.KEY]\n", GITHUB_KEY=SESSION, KEY=MAIL)
+    assert empty.plan("github --profile default --yes", 22) == {"GITHUB_KEY": "unsupported", "KEY": "add"}
+    assert "GitHub reserves" in empty.fw("push --check")
+
+
+def test_fly_gets_no_value_that_it_would_trim(empty):
+    key = "-----BEGIN KEY-----\nQUJD\n-----END KEY-----"
+    empty.write_manifest("[secrets.PADDED]\n[secrets.PEM]\n", PADDED=f" {MAIL}", PEM=f"{key}\n\n")
+    said = empty.fw("push fly --profile default --yes", 22)
+    assert "skip: fly would strip" in said
+    assert "add: fly drops the key's final newline" in said
+    assert empty.values == {"PEM": key}
+
+
+def test_a_profile_that_inherits_nothing_is_found_again(empty):
+    empty.write_manifest("[secrets.KEY]\n[profiles.production]\n")
+    empty.fw("set KEY --profile production", stdin=MAIL)
+    empty.fw(f"push {VERCEL}")
+    assert empty.plan("--check") == {"KEY": "unchanged"}
+    assert "still has the old value" in empty.fw("set KEY --profile production", stdin=NEW)
+
+
+def test_a_secret_that_was_deleted_on_the_host_needs_force(pushed):
+    pushed.set_on_host("MAIL_PASSWORD", None)
+    assert pushed.plan("--yes", 22)["MAIL_PASSWORD"] == "changed"
+    pushed.set_on_host("STRIPE_SECRET_KEY", None)  # as if the CLI pointed to another project
+    pushed.fw("set SESSION_SECRET --profile production", stdin=NEW)
+    assert "has none of the secrets" in pushed.fw("push --yes", ConflictError.exit_status)
+    assert pushed.values == {}
+    pushed.fw("push --yes --force")
+    assert pushed.values == PRODUCTION | {"SESSION_SECRET": NEW}
+
+
+@pytest.mark.parametrize("line", [f"MAIL_PASSWORD={NEW}", "MAIL_PASSWORD=", r"# \g<0>"])
+@pytest.mark.parametrize("env", [{}, {"MAIL_PASSWORD": SESSION}])
+def test_an_edited_line_neither_deletes_nor_replaces_the_secret(pushed, line, env):
+    file = pushed.root / ".env.production"
+    file.write_text(re.sub("MAIL_PASSWORD=.*", line, file.read_text()))
+    assert pushed.plan("--yes --prune --force", 22, env=env)["MAIL_PASSWORD"] == "dotenv"
+    assert pushed.values == PRODUCTION
+    assert "--prune" not in pushed.fw("status")

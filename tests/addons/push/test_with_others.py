@@ -1,0 +1,119 @@
+"""`fw push` beside the other features. tests/rules has it with teams, monorepos, hooks and forwarding."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import closing
+
+import pytest
+
+from factorywager.formats.age.keys import PrivateKey
+from factorywager.model.home import default_home
+from factorywager.stores.vault.store import VaultStore
+from harness.protection import PASSPHRASE, create_key
+
+from .project import LIVE, MAIL, NEW, PRODUCTION, VERCEL
+
+pytestmark = pytest.mark.external
+
+
+def test_worktrees_share_a_target_and_its_folder(shop):
+    (shop.root / "worker").mkdir()
+    (shop.root / "worker/wrangler.toml").touch()
+    git = "git -c user.name=Ada -c user.email=ada@example.com"
+    assert (
+        shop.command.shell(f"git init -q && git add . && {git} commit -qm A && git worktree add ../other").status == 0
+    )
+    shop.command.directory = shop.root / "worker"
+    shop.fw("push cloudflare --profile production --yes", 22)
+    shop.command.directory = shop.root.parent / "other"
+    assert "Cloudflare (production, in worker) is up to date" in shop.fw("push --check")
+    assert shop.calls[-1]["cwd"] == str(shop.root.parent / "other/worker")
+
+
+@pytest.mark.parametrize("line", ["rotate MAIL_PASSWORD --driver generated", "set MAIL_PASSWORD"])
+def test_other_commands_name_the_hosts_with_an_old_value(pushed, line):
+    warning, calls = "Vercel (production) still has the old value of MAIL_PASSWORD", pushed.calls
+    assert "Vercel" not in pushed.fw("set STRIPE_SECRET_KEY", stdin=NEW)
+    assert warning in pushed.fw(f"{line} --profile production", stdin=NEW)
+    assert warning in pushed.fw("status")
+    pushed.command.directory = pushed.root.parent
+    assert warning in pushed.fw("rotate --leaked --all", 22)
+    assert pushed.calls == calls
+    pushed.command.directory = pushed.root
+    pushed.fw("push --yes")
+    assert "Vercel" not in pushed.fw("status")
+
+
+def test_import_points_to_push(empty):
+    assert "fw push (do not upload .env.production; see docs/guides/deploy.md)" in empty.import_files()
+    assert "use fw push instead, as the Deploy guide explains." in (empty.root / ".env.production").read_text()
+
+
+def test_export_has_the_settings_of_the_production_file(shop):
+    assert "REGION=" in shop.fw("export --secrets --format dotenv --profile production")
+
+
+def test_the_leak_checklist_reports_a_project_that_is_gone(pushed):
+    pushed.command.directory = pushed.root.parent
+    shutil.rmtree(pushed.root)
+    assert "Vercel (production) may have old values" in pushed.fw("rotate --leaked --all", 22)
+
+
+def test_a_restored_version_is_up_to_date_again(pushed):
+    pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    assert "old value" not in pushed.fw("restore MAIL_PASSWORD 1 --profile production")
+    pushed.fw("push --check")
+
+
+def test_a_restored_backup_overwrites_nothing_on_the_host(pushed, tmp_path):
+    key, backup = tmp_path / "key", tmp_path / "backup.age"
+    key.write_text(str(private := PrivateKey(bytes(range(32)))))
+    pushed.fw(f"vault backup {backup} --to {private.public}")
+    pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    pushed.fw("push --yes")
+    pushed.command.env["FACTORYWAGER_HOME"] = str(tmp_path / "new laptop")
+    pushed.fw(f"vault restore {backup} --key {key}")
+    assert pushed.plan(VERCEL, 22)["MAIL_PASSWORD"] == "exists"
+    assert pushed.values["MAIL_PASSWORD"] == NEW
+
+
+def test_a_protected_value_is_unlocked_only_to_be_sent(shop, tmp_path):
+    prompts, pinentry = tmp_path / "prompts", shop.bin / "pinentry"
+    answer = f'case $line in GETPIN) echo >> {prompts}; echo "D {PASSPHRASE}";; esac'
+    pinentry.write_text(f"#!/bin/sh\necho OK\nwhile read -r line; do {answer}; echo OK; done\n")
+    pinentry.chmod(0o755)
+    with closing(VaultStore(default_home())) as store:
+        create_key(store, str(pinentry))
+    shop.command.env["DISPLAY"] = ":made-up"
+    shop.fw("protect MAIL_PASSWORD STRIPE_SECRET_KEY --profile production")
+    prompts.write_text("")
+    assert "protected" in shop.fw(f"push {VERCEL} --no-input", 5)
+    assert shop.values == {}
+    shop.fw(f"push {VERCEL}", 22)
+    assert (shop.values, prompts.read_text()) == (PRODUCTION, "\n")
+    assert "is up to date" in shop.fw("push --check") + shop.fw("push --yes")
+    assert "Vercel" not in shop.fw("status")
+    assert prompts.read_text() == "\n"
+    assert "still has the old value" in shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
+    shop.fw("push --yes")
+    assert shop.values == PRODUCTION | {"MAIL_PASSWORD": NEW}
+
+
+def test_the_team_file_keeps_its_profiles_apart(shop, tmp_path):
+    """A member who has no values of their own pushes the team's."""
+    for line in ("team init ada", "allow"):
+        shop.fw(line)
+    for name, profile in (
+        ("STRIPE_SECRET_KEY", "production"),
+        ("STRIPE_SECRET_KEY", "default"),
+        ("SESSION_SECRET", "default"),
+    ):
+        shop.fw(f"copy {name} --profile {profile} --to-store team")
+        shop.fw(f"delete {name} --profile {profile} --store vault")
+    assert shop.plan(VERCEL, 22) == {"STRIPE_SECRET_KEY": "add", "MAIL_PASSWORD": "add", "SESSION_SECRET": "inherited"}
+    assert shop.values["STRIPE_SECRET_KEY"] == LIVE
+    shop.fw("set STRIPE_SECRET_KEY --profile production --store team", stdin=NEW)
+    assert "still has the old value of STRIPE_SECRET_KEY" in shop.fw("status")
+    shop.fw("push --yes")
+    assert shop.values == {"STRIPE_SECRET_KEY": NEW, "MAIL_PASSWORD": MAIL}
