@@ -14,8 +14,8 @@ from tempfile import TemporaryDirectory
 sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / "tests")]
 
 from brokering import INSTALL
-from sandbox.projects import SANDBOX, set_up
 
+from addons.sandbox.installs.projects import SANDBOX, set_up
 from factorywager.addons.bench.measure import Case, CaseError
 from factorywager.addons.bench.worker import serve
 from harness.isolated import Isolated

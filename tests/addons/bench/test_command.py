@@ -108,6 +108,14 @@ def test_every_benchmark_can_be_imported() -> None:
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("name", ["broker", "install", "library", "ui_data", "vaults"])
+def test_every_worker_can_be_imported(name: str) -> None:
+    code = f"import runpy; runpy.run_path({str(ROOT / 'benchmarks' / 'workers' / f'{name}.py')!r})"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.long
 @pytest.mark.release
 @pytest.mark.timeout(900)  # `pass` alone starts a thousand times
 def test_the_projects_benchmarks_measure_or_name_everything(tmp_path: Path) -> None:
