@@ -167,7 +167,7 @@ def test_who_deletes_an_entry_is_told_which_file_refers_to_it(
     for options in (["--dry-run", *shared], [*shared]):
         done = command("delete", "a-token", *options)
         assert (done.status, done.err.count(said)) == (0, 1), done.err
-    (shown,) = re.findall(r"`fw (migrate --undo --run \w+)`", done.err)
+    (shown,) = re.findall(r"`fw (secret migrate --undo --run \w+)`", done.err)
     assert command(*shown.split()).status == 0
     assert file.read_text() == before
     command("migrate", "--replace", "--force", *shared)

@@ -158,13 +158,13 @@ def test_the_line_that_takes_a_migration_back_does_so_from_here(command: Command
     there.mkdir()
     (there / ".env").write_text("API_TOKEN=made-up\n")
     done = command("migrate", "there/.env", "--replace")
-    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
     done = command("migrate", str(there / ".env"), "--replace", "--store", "vault")
-    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
     done = command("migrate", "--from-env", "--only", "MADE_UP", env={"MADE_UP": "made-up"})
-    (line,) = re.findall(r"`fw (migrate --undo[^`]*)`", done.err)
+    (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     assert command(*line.split()).status == 0
 
 

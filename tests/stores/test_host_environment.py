@@ -18,12 +18,12 @@ def _names(environ: dict[str, str], files: dict[str, str]) -> list[str]:
 @pytest.mark.parametrize(
     ("environ", "files", "names", "advice"),
     [
-        ({"WSL_DISTRO_NAME": "Debian", "WSL_INTEROP": "/run/WSL/8_interop"}, {}, ["WSL"], "vault init"),
+        ({"WSL_DISTRO_NAME": "Debian", "WSL_INTEROP": "/run/WSL/8_interop"}, {}, ["WSL"], "store init"),
         ({}, {"/proc/sys/kernel/osrelease": _WSL2}, ["WSL"], "gnome-keyring-daemon --unlock"),
         ({}, {"/proc/sys/kernel/osrelease": "4.4.0-19041-Microsoft\n"}, ["WSL"], "vault"),
         ({"container": "wsl"}, {"/proc/sys/kernel/osrelease": _WSL2, "/run/systemd/container": "wsl"}, ["WSL"], ""),
         ({"SSH_CONNECTION": "192.0.2.1 5 192.0.2.2 22"}, {}, ["SSH"], "unlock the keyring on the desktop first"),
-        ({"SSH_TTY": "/dev/pts/1"}, {}, ["SSH"], "vault unlock"),
+        ({"SSH_TTY": "/dev/pts/1"}, {}, ["SSH"], "store unlock"),
         ({}, {"/.dockerenv": ""}, ["container"], "at a volume"),
         ({}, {"/run/.containerenv": 'engine="podman-5"\n'}, ["container"], "FACTORYWAGER_HOME"),
         ({"container": "lxc"}, {}, ["container"], "volume"),

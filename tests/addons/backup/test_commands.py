@@ -368,7 +368,7 @@ def test_a_timer_says_at_once_what_it_could_not_do(command: CommandLine, key: st
 
 def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> None:
     def said() -> str:
-        return next((line for line in command("status").err.splitlines() if "vault backup" in line), "")
+        return next((line for line in command("status").err.splitlines() if "store backup" in line), "")
 
     for number in range(10):
         assert said() == ""

@@ -67,7 +67,7 @@ def test_an_older_codex_entry_is_reported_where_nothing_is_restored(
         yield b'{"id": 1, "method": "initialize", "params": {"clientInfo": {"name": "codex-mcp-client"}}}'
         sent.get()
         yield b'{"id": 2, "method": "tools/call", "params": {"name": "run"}}'
-        assert (b"fw integrate codex" in sent.get(timeout=30)) == is_warned
+        assert (b"fw agent install codex" in sent.get(timeout=30)) == is_warned
 
     build_server(None, None, sent.put, debug=False, is_restored=False).serve(send())
 

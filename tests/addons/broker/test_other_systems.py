@@ -35,4 +35,4 @@ def test_windows_offers_only_rules_that_both_shells_take_literally(
     """The agent chooses the path, and the user pastes the command."""
     monkeypatch.setattr(rejection, "os", SimpleNamespace(name="nt"))
     command = rejection.format_rule_command("TOKEN", f"GET a.test{path}")
-    assert command == (f'factorywager rule add TOKEN "GET a.test{path}"' if is_offered else "")
+    assert command == (f'factorywager agent rule add TOKEN "GET a.test{path}"' if is_offered else "")

@@ -1,4 +1,4 @@
-"""A program of the user's rotates what it alone knows: the example of docs/reference/rotation.md, and what goes wrong."""
+"""A program of the user's rotates what it alone knows, as in docs/reference/rotation.md."""
 
 from __future__ import annotations
 

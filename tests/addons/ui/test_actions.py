@@ -116,7 +116,7 @@ def test_a_reason_names_the_command_that_mends_it() -> None:
     (mend,) = (each for each in ACTIONS if each.label == "fix")
     said = overview()
     assert mend.words(ActionContext(said, ref=Ref(SHOP, "payment-key"))) == (
-        "rule add PAYMENT_KEY 'POST api.example.com/refunds'"
+        "agent rule add PAYMENT_KEY 'POST api.example.com/refunds'"
     )
     assert mend.words(ActionContext(said, ref=Ref(SHOP, "search-key"))) == "delete SEARCH_KEY"
     assert mend.words(ActionContext(said, ref=Ref(SHOP, "session-key"))) is None

@@ -201,7 +201,7 @@ def test_only_a_suggested_command_is_a_fix() -> None:
     leak = "leaked on 2026-11-29 (`fw delete x`)"
     assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, f"{leak}; run `fw secret revoke y` to revoke it")) == (
         leak,
-        "revoke y",
+        "secret revoke y",
     )
     assert split_fix(AttentionItem(AttentionReason.LEAKED, ref, "plaintext copy in `fw delete x`.md"))[1] is None
     assert (

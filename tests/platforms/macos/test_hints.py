@@ -22,7 +22,7 @@ def test_vault_unlock_names_a_step_that_works(darwin_like: DarwinLike, tmp_path:
     for command, status in ((["get", "name"], 5), (["doctor"], None)):
         done = darwin_like.run(["fw", *command], {**env, "SSH_TTY": "/dev/ttys001"}, tmp_path)
         assert status in (None, done.returncode)
-        assert "vault unlock" not in done.stdout + done.stderr
+        assert "store unlock" not in done.stdout + done.stderr
     done = darwin_like.run(["fw", "vault", "unlock"], env, tmp_path)
     assert done.returncode == 10
     (step,) = re.findall("`fw (.*?)`", done.stderr)

@@ -63,7 +63,9 @@ def test_clients_use_a_token_that_they_do_not_have(shop: WindowsShop) -> None:
     by_urllib, by_httpx, rejected, environment = json.loads(done.out)
     assert by_urllib == by_httpx == ADA
     assert rejected[0] == 403
-    assert rejected[1].endswith(f'factorywager rule add GITHUB_TOKEN "GET {shop.host}/orgs"\n')  # cmd.exe's quotes
+    assert rejected[1].endswith(
+        f'factorywager agent rule add GITHUB_TOKEN "GET {shop.host}/orgs"\n'
+    )  # cmd.exe's quotes
     assert shop.services.seen == [("GET", shop.host, "/user")] * 2
     assert environment["GITHUB_TOKEN"].startswith("ghp_")
     assert [value for value in (TOKEN, DATABASE) if value in done.out.decode() + done.err] == []

@@ -93,7 +93,7 @@ def test_vault_unlock_names_a_step_that_works(wine: Wine, tmp_path: Path) -> Non
     assert wine.factorywager("set", "name", stdin=b"made up", env=known).status == 0
     done = wine.factorywager("get", "name", env=env)
     assert done.status == 5
-    assert "vault unlock" not in done.err
+    assert "store unlock" not in done.err
     done = wine.factorywager("vault", "unlock", env=env)
     assert done.status == 10
     assert "requires the Linux kernel keyring" in done.err

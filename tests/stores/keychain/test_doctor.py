@@ -57,7 +57,7 @@ def test_a_python_that_will_be_asked_for_every_entry(keychain: KeychainDouble, s
     found = _findings(keychain.open())["signature"]
     assert found.state == "note"
     assert words in found.detail
-    assert "vault init --mode sealed" in (found.hint or "")
+    assert "store init --mode sealed" in (found.hint or "")
 
 
 def test_doctor_never_raises_for_what_it_finds(keychain: KeychainDouble) -> None:

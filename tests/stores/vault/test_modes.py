@@ -225,7 +225,7 @@ def test_a_user_is_asked_where_that_is_allowed_and_only_then(open_vault: Callabl
     vault.close()
     with pytest.raises(LockedError) as caught:
         read(vault, "entry")
-    assert "vault unlock" in (caught.value.hint or "")
+    assert "store unlock" in (caught.value.hint or "")
     assert asked == []
     secret = run(vault.get(Ref(SERVICE, "entry"), terms(interactive=True)))
     assert secret is not None

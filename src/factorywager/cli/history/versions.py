@@ -1,4 +1,4 @@
-"""List and restore a secret's versions, for `history`, `restore` and their deprecated aliases in `fw vault`."""
+"""List and restore a secret's versions, for `history`, `restore` and their deprecated aliases."""
 
 from __future__ import annotations
 

@@ -58,7 +58,7 @@ def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -
     deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}
     for name, remote in manifest.sync.items() if deletions else ():
         if remote.get("direction") != "pull" and not (remote["store"] == "team" and manifest.reads_team):
-            verb, effect = ("plan", "to see what it still contains") if True in deletions else ("apply", "to update it")
+            option, effect = (" --dry-run", "see what it still contains") if True in deletions else ("", "update it")
             session.output.note(
-                f"The remote {name} was not changed. Run `fw sync {verb} {quote_argument(name)}` {effect}."
+                f"The remote {name} was not changed. Run `fw store sync {quote_argument(name)}{option}` to {effect}."
             )

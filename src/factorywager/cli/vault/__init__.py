@@ -1,1 +1,1 @@
-"""`fw vault`: create, unlock, lock, rekey and repair the vault. Its engine is in ``stores/vault``."""
+"""The `fw store` commands that create, unlock, rekey and repair the vault. Its engine is in ``stores/vault``."""

@@ -324,7 +324,7 @@ ROOT: Final = {
         has_named_tables=True,
     ),
     "sync": ManifestKey(
-        "table", "remotes that `fw sync` keeps in sync with your store", table=SYNC, has_named_tables=True
+        "table", "remotes that `fw store sync` keeps in sync with your store", table=SYNC, has_named_tables=True
     ),
     "commands": ManifestKey(
         "table", "named commands, started with `fw run @NAME`", table=COMMAND, has_named_tables=True

@@ -36,11 +36,11 @@ class ForwardingOptions(ScopedOptions):
 def check_usable(session: Session, options: ForwardingOptions) -> None:
     if sys.platform == "win32":
         raise PlatformError(
-            f"`fw {session.command}` needs Unix sockets, which Python lacks on Windows", hint="run it in WSL"
+            f"`fw project {session.command}` needs Unix sockets, which Python lacks on Windows", hint="run it in WSL"
         )
     if options.json:
         raise ArgumentValueError(
-            f"--json cannot be used with `fw {session.command}`, which leaves standard output to the command",
+            f"--json cannot be used with `fw project {session.command}`, which leaves standard output to the command",
             hint="remove --json",
         )
 

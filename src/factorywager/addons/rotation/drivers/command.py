@@ -1,7 +1,7 @@
 """Rotation by a program that the user names.  It is started once for each verb, as ``PROGRAM … VERB``.
 
-The protocol (docs/reference/rotation.md): the program reads one JSON document from its standard input, and its exit status
-answers.  Values are never on its command line.
+The protocol (docs/reference/rotation.md): the program reads one JSON document from its standard input, and its exit
+status answers.  Values are never on its command line.
 
 ==========  ===============================  ========================================================================
 verb        standard input                   answer

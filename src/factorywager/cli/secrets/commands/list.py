@@ -123,7 +123,7 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
         elif not options.all_writers and list_foreign_entries(session):
             notes.append(
                 "Other applications have entries in this service; list them with --all-writers, or copy them with `fw "
-                "adopt`."
+                "secret adopt`."
             )
         elif list_quietly(session):
             notes.append("Run `fw list --all` to see the secrets in other services.")
