@@ -10,7 +10,7 @@ import pytest
 
 from harness.mocks.issuers import GitHub
 from harness.pages.journey import PAGES, README, effort, follow, parts
-from harness.shell import Shell
+from harness.shell import Question, Shell
 
 from . import projects
 from .projects import SECRET
@@ -36,10 +36,15 @@ def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) 
 
 def _follow_project_page(title: str, line: str, shell: Shell, until: str | None = None, status: int = 0) -> None:
     page = parts("project.md")
-    assert line in follow(page[""], shell)  # the page shows what the program says
+    if title == "Node":  # the page shows the import of this project
+        imported = follow(page[""], shell)
+    else:
+        imported = shell.type("fw import", [Question("[Y/n/choose]: ", "y")]).text
+    assert line in imported
     shown = follow(page[title], shell, until={line: until} if until else {}, statuses={line: status})
     assert f"port 3000, key {SECRET}\n" in shown
     _assert_short(page[""] + page[title], line)
+    follow(page["See what is stored"], shell)
 
 
 @pytest.mark.long
@@ -88,14 +93,19 @@ def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path
     _assert_short(text, "fw run -- npm start")
 
 
-@pytest.mark.parametrize("page", [README, *sorted(PAGES.glob("*.md"))], ids=lambda page: page.name)
-def test_a_page_warns_of_powershell_s_alias_before_fw_is_typed(page: Path) -> None:
-    before, found, _ = page.read_text().partition("\nfw ")
-    assert not found or "PowerShell" in before
+@pytest.mark.parametrize("page", [README, PAGES.parent / "installation.md"], ids=lambda page: page.name)
+def test_the_installation_steps_warn_of_powershell_s_alias(page: Path) -> None:
+    assert "`Format-Wide`" in page.read_text().partition("\n## Install")[2].partition("\n## ")[0]
 
 
 @pytest.mark.long
-def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, tmp_path: Path, github: GitHub) -> None:
+@pytest.mark.settings("bash")
+def test_the_everyday_commands_store_and_read_a_secret(machine: Machine) -> None:
+    follow(parts("../guides/daily.md")["Store and read a secret"], machine("ada"), secret="hf_example8Hq2Zx9L")
+
+
+@pytest.mark.long
+def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, tmp_path: Path, github: GitHub) -> None:
     page, home = parts("leaked.md"), tmp_path / "ada"
     old, new = (f"ghp_MadeUp{word}MadeUpMadeUpMadeUpMadeUp12Ab" for word in ("Old", "New"))
     github.valid.add(old)
@@ -103,17 +113,19 @@ def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, tmp_path: Path
     shell = machine("ada", "shop")
     for copy in copies:
         copy.write_text(f"curl -H 'Authorization: Bearer {old}' https://api.github.com\n")
+    if setting == "darwin":  # unlike the real Keychain, its mock keeps the values in plaintext
+        (home / ".fwignore").write_text("Library/Keychains/\n")
     follow(page[""], shell, secret=old)
     rotate = "fw rotate github-token --leaked"
-    here = page["Replace and revoke it"].replace(f"\n{rotate}\n", f"\n{rotate} --at {github.url}\n")
-    assert here.count(f"--at {github.url}\n") == here.count("\nfw ")  # no test sends anything to GitHub
-    follow(here, shell, secret=new)
+    here = page["Replace and revoke it"].replace(f"$ {rotate}\n", f"$ {rotate} --at {github.url}\n")
+    assert here.count(f"--at {github.url}\n") == here.count("$ fw ")  # no test sends anything to GitHub
+    follow(here.replace("https://api.github.com", github.url), shell, secret=new)
     assert github.valid == set()
     assert shell.type("fw get github-token").text == f"{new}\n"
-    shown = follow(page["Remove the copies"], shell, statuses={"fw scan --earlier": 20})
+    shown = follow(page["Remove the copies"], shell, statuses={"fw scan --earlier ~": 20})
     assert all(copy.name in shown for copy in copies)
     follow(page["See what is left"], shell)
-    assert effort("".join(page.values()), "fw scan --earlier").commands <= 3
+    assert effort("".join(page.values()), "fw scan --earlier ~").commands <= 3
 
 
 @pytest.mark.long
@@ -172,10 +184,10 @@ def test_uninstalling_on_windows_leaves_only_the_manifest(machine: Machine, tmp_
 
 
 def _uninstall(shell: Shell, home: Path, language: str) -> str:
-    """Import a project, and follow the section "Uninstall". Its pipx is a mock, so `fw` can show that all is gone."""
+    """Import a project, and follow the section "Uninstall". Its uv is a mock, so `fw` can show that all is gone."""
     projects.node(home / "shop")
     _imported(shell)
-    projects.write_program(home, "pipx", "exit 0")
+    projects.write_program(home, "uv", "exit 0")
     steps = parts("leave.md")["Uninstall"].replace("--service local.shop", "--service local.shop --yes")
     shown = follow(steps, shell, language=language)
     assert shell.type("factorywager get STRIPE_KEY").status == 3

@@ -1,4 +1,4 @@
-"""docs/start/leave.md gives every file, tool and timer back.  systemctl, crontab and pipx are mocks."""
+"""docs/start/leave.md gives every file, tool and timer back.  systemctl, crontab and uv are mocks."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_everything_is_as_it_was(machine, tmp_path, has_records):
     for name, text in FILES.items():
         (home / name).parent.mkdir(parents=True, exist_ok=True)
         (home / name).write_bytes(text.encode())
-    for name, script in {"systemctl": "exit 0", "pipx": "exit 0", "crontab": CRONTAB}.items():
+    for name, script in {"systemctl": "exit 0", "uv": "exit 0", "crontab": CRONTAB}.items():
         projects.write_program(home, name, script)
     before = read_files(home)
     for line in SET_UP:
