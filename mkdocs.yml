@@ -104,14 +104,14 @@ nav:  # docs/site.py adds the pages that are not named here
       - Glossary: glossary.md
       - Projects:
           - factorywager.toml: reference/manifest.md
+          - Which secret is meant: rules.md
           - Import: reference/import.md
           - Run: reference/run.md
-          - Which secret is meant: rules.md
           - Forwarding: reference/forwarding.md
           - Lease issuers: reference/leases.md
       - Sharing and deployment:
-          - Pushing to hosts: reference/push.md
           - Sync: reference/sync.md
+          - Push: reference/push.md
           - Offline cache: reference/offline.md
       - Secrets and tools:
           - Clipboard, editors and shells: reference/terminal.md
@@ -132,8 +132,8 @@ nav:  # docs/site.py adds the pages that are not named here
           - Scanning: reference/scanning.md
           - Encodings that scan finds: reference/forms.md
           - Rotation: reference/rotation.md
-          - Audit records: reference/audit-log.md
           - Database TLS: reference/database-tls.md
+          - Audit records: reference/audit-log.md
       - Python:
           - API: reference/library.md
           - Details: reference/python.md

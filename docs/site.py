@@ -1,4 +1,4 @@
-"""What mkdocs needs to know of this repository: some pages lie above `docs/`, one is made of docstrings."""
+"""mkdocs hooks: add the pages outside `docs/` and the generated library reference, and adjust links to them."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def on_files(files: Files, config: Any) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Any, config: Any, files: Files) -> str:
-    """Let each link lead to the page as the site has it; of one to a file of the program, the text stays."""
+    """Point each link at the page's place in the site. A link to a source file becomes plain text."""
     uri = page.file.src_uri
     source = ROOT / next((name for name, made in ABOVE.items() if made == uri), f"docs/{uri}")
     depth = uri.count("/")
@@ -57,5 +57,5 @@ def on_page_markdown(markdown: str, page: Any, config: Any, files: Files) -> str
 
 
 def _folded(block: re.Match[str]) -> str:
-    """A schema that a reader opens if he wants it."""
+    """A JSON schema as a collapsed block."""
     return '??? info "JSON schema"\n\n' + "".join(f"    {line}\n" for line in f"```json\n{block[1]}```".splitlines())
