@@ -64,18 +64,6 @@ _MORE: Final = {
     WAITING: "memory of the daemon",
 }
 # Against a tool that has a daemon, both daemons are on or both are off.
-_HEADLINE: Final = (
-    ("read one secret in Python", "library.get", "`Bun.secrets`", "bun.get"),
-    ("read one secret in Python", "library.get", "python-keyring", "keyring.get"),
-    ("`fw get`, with our daemon", "library.ready_command", "`secret-tool`", "secret_tool.command"),
-    (
-        "`fw run` with 50 secrets, with our daemon",
-        "library.ready_run_50",
-        "fnox with its daemon, which caches the values",
-        "fnox_daemon.process",
-    ),
-    ("`fw run` with 50 secrets, without a daemon", "library.run_50.process", "fnox without a daemon", "fnox.process"),
-)
 _RATIOS: Final = (
     ("`fw run` with 50 secrets", "library.ready_run_50", "`fw get`", "library.ready_command"),
     ("`fw run` with 50 secrets", "library.ready_run_50", "`mise x` (plain text)", "mise.process"),
@@ -104,23 +92,22 @@ def write(results: Sequence[Measurement]) -> None:
     medians = {result.case.key: result.median for result in results}
     parts = {
         "machine": report.format_machine_line() + "\n",
-        "headline": _compare(_HEADLINE, {"time": figures}),
         "ratios": _compare(_RATIOS, {"first decile": figures, "median": medians}),
         "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
     }
-    for page in (_ROOT / "README.md", _ROOT / "docs/performance.md"):
-        text = page.read_text()
-        for name, part in parts.items():
-            # a function, because a backslash in a template would be a group reference
-            text = re.sub(
-                rf"(<!-- {name} -->\n).*?(<!-- end of {name} -->)",
-                lambda found, part=part: found[1] + part + found[2],
-                text,
-                flags=re.S,
-            )
-        page.write_text(text)
+    page = _ROOT / "docs/performance.md"
+    text = page.read_text()
+    for name, part in parts.items():
+        # a function, because a backslash in a template would be a group reference
+        text = re.sub(
+            rf"(<!-- {name} -->\n).*?(<!-- end of {name} -->)",
+            lambda found, part=part: found[1] + part + found[2],
+            text,
+            flags=re.S,
+        )
+    page.write_text(text)
 
 
 def _compare(pairs: Iterable[tuple[str, str, str, str]], columns: Mapping[str, Mapping[str, float]]) -> str:

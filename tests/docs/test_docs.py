@@ -8,11 +8,13 @@ import re
 import subprocess
 import sys
 import tomllib
+from itertools import chain
 from pathlib import Path
 
 import pytest
 
 from factorywager import errors
+from factorywager.cli.command_tree import SECTIONS
 from factorywager.stores.provider import NAMES
 
 ROOT = Path(__file__).parents[2]
@@ -100,6 +102,11 @@ def _list_anchors(page: Path) -> set[str]:
 def test_links_lead_to_headings_that_exist(page: Path) -> None:
     links = re.findall(r"\]\(([^)#:]*)#([^)]*)\)", page.read_text())
     assert [link for link in links if link[1] not in _list_anchors(page.parent / (link[0] or page.name))] == []
+
+
+def test_the_readme_explains_each_visible_command() -> None:
+    cells = re.findall(r"^\| (\[`fw [^|]*)\|", (ROOT / "README.md").read_text(), re.M)
+    assert sorted(re.findall(r"`fw (\w+)`", "".join(cells))) == sorted(chain.from_iterable(SECTIONS.values()))
 
 
 def test_the_architecture_names_files_that_are_there() -> None:

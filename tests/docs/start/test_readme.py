@@ -1,7 +1,8 @@
-"""The README, followed in each setting."""
+"""The README, follow, partsed in each setting."""
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -13,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from harness.pages.journey import README, follow
+from harness.pages.journey import README, follow, parts
 from harness.platforms.newest_windows_python import PLATFORM
-from harness.shell import Shell
+from harness.shell import Question, Shell
 
 from . import projects
 from .projects import SECRET
@@ -38,11 +39,43 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
     before = env_file.read_bytes()
     shell = machine("ada", "project")
     importing, running, undoing = _find_block("sh", "fw import").splitlines()
-    follow(f"```sh\n{importing}\n```\n```console\n…\n…[Y/n/choose]: ⏎\n…\n```\n", shell)
+    assert shell.type(importing, [Question("[Y/n/choose]: ", "")]).status == 0
     assert SECRET not in env_file.read_text()
     assert f"port 3000, key {SECRET}\n" in shell.type(running).text
     assert shell.type(undoing).status == 0
     assert env_file.read_bytes() == before
+
+
+@pytest.mark.settings("bash")
+def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> None:
+    page, folder = parts(README), tmp_path / "alice" / "shop"
+    sharing, deploying = page["Share it with your team"], page["Deploy it"]
+    alice, nina = machine("alice", "shop"), machine("nina")
+    projects.repository(folder, tmp_path / "remotes" / "shop.git")
+
+    def type_line(shell: Shell, line: str, *questions: Question) -> None:
+        assert not line.startswith("fw ") or f"`{line}`" in sharing + deploying
+        shown = shell.type(line, questions)
+        assert shown.status == 0, shown.text
+
+    assert alice.type("fw import --yes").status == 0
+    follow(sharing, alice)
+    type_line(nina, "fw team key > nina.pub")
+    shutil.move(tmp_path / "nina" / "nina.pub", folder)
+    type_line(alice, "fw team add nina nina.pub")
+    type_line(alice, "git add . && git commit -m Share && git push")
+    type_line(nina, "git clone https://git.example.com/shop.git && cd shop")
+    type_line(nina, "fw team pull", Question("[y/N]: ", "y"))
+    assert f"key {SECRET}\n" in nina.type("fw run -- npm start").text
+
+    host, production = tmp_path / "host.json", "sk_live_MadeUpProduction9Xc4bY"
+    host.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
+    fake = README.parent / "tests/addons/push/fake_cli.py"
+    projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
+    (folder / ".env.production").write_text(f"STRIPE_KEY={production}\n")
+    type_line(alice, "fw import .env.production", Question("[Y/n/choose]: ", "y"))
+    follow(deploying, alice)
+    assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
 
 
 def test_the_demo_runs(machine: Machine) -> None:
@@ -62,7 +95,7 @@ def test_a_value_is_replaced(machine: Machine) -> None:
     """The previous version goes into a vault, which once did not open on Windows with Python 3.12 or later."""
     shell = machine("ada")
     for value in ("made-up-first", "Paßwort-für-€"):
-        follow("```sh\nfw set token --yes\n```\n```console\nValue for token: ⏎\n…\n```\n", shell, secret=value)
+        assert shell.type("fw set token --yes", [Question("Value for token: ", value)]).status == 0
     assert shell.type("fw get token").text == "Paßwort-für-€\n"
 
 

@@ -84,7 +84,7 @@ class Command:
         return any(re.fullmatch(pattern, text) for text in (shown, _NEW_VAULT.sub("", shown)))
 
 
-def parts(page: str) -> dict[str, str]:
+def parts(page: str | Path) -> dict[str, str]:
     """The text of a page by its headings; what stands above the first of them has the title ``""``."""
     first, *others = re.split(r"^## ", (PAGES / page).read_text(), flags=re.M)
     return {"": first} | {part.partition("\n")[0]: part for part in others}
