@@ -1,7 +1,8 @@
 """`Deployment`: an isolated machine with a project, and the real CLI of one host, logged in to a mock of that host.
 
     with Deployment(tmp_path, "vercel") as machine:
-        machine.check("vercel", "env", "add", "API_KEY", "production", "--yes", stdin=b"example")
+        machine.create_project({"API_KEY": "example"})
+        assert machine.push("--yes").status == 0
         assert machine.host.values == {"API_KEY": "example"}
 
 Start these CLIs only here: they check for updates and send telemetry, and this machine has no network but loopback.
@@ -9,12 +10,15 @@ Start these CLIs only here: they check for updates and send telemetry, and this 
 
 from __future__ import annotations
 
+import contextlib
 import json
 import shlex
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 import pytest
 
+from .command_line import Done
 from .conda import install_programs
 from .isolated import Isolated
 from .mocks.hosts import TOKEN, Cloudflare, GitHub, MockHost, Vercel
@@ -22,6 +26,17 @@ from .mocks.hosts import TOKEN, Cloudflare, GitHub, MockHost, Vercel
 HOSTS = ("github", "vercel", "cloudflare")
 
 _PROGRAMS = Path(__file__).parent / "peers/hosts/node_modules/.bin"
+_PUSH = ("fw", "push", "--timeout", "300")  # on a busy machine, one call of a Node CLI can take longer than the default
+_MANIFEST = '[project]\nname = "shop"\n\n[profiles]\nproduction = {}\n\n'
+# One process for all values. `fw set` would start one for each.
+_STORE_VALUES = """
+import json, sys
+from factorywager.blocking import Secrets
+
+with Secrets(service="shop/production") as secrets:
+    for name, value in json.load(sys.stdin).items():
+        secrets.set(name.lower().replace("_", "-"), value)
+"""
 
 
 class Deployment(Isolated):
@@ -54,6 +69,36 @@ class Deployment(Isolated):
         file.write_text(text)
         return file
 
+    def declare_secrets(self, names: Iterable[str], more: str = "") -> None:
+        """Write and allow a manifest with these secrets, and the tables in ``more``."""
+        self.write_file("shop/factorywager.toml", _MANIFEST + "".join(f"[secrets.{name}]\n" for name in names) + more)
+        self.check("fw", "allow")
+
+    def create_project(self, values: Mapping[str, str], more: str = "") -> None:
+        """Declare the secrets, and store their values in the profile `production`."""
+        self.declare_secrets(values, more)
+        self.check("python", "-c", _STORE_VALUES, stdin=json.dumps(values).encode())
+
+    def build_push_command(self, *options: str) -> list[str]:
+        """Return the command that pushes the profile `production` to the host."""
+        return [*_PUSH, self.name, "--profile", "production", *options]
+
+    def push(self, *options: str, env: Mapping[str, str] | None = None) -> Done:
+        return self.run(*self.build_push_command(*options), env=env, timeout=600)
+
+    def push_again(self, *options: str) -> Done:
+        """Run `fw push` without a host or profile, for the targets that it has recorded."""
+        return self.run(*_PUSH, *options, timeout=600)
+
+    def read_command_lines(self) -> list[bytes]:
+        """Return the arguments of each process that is running inside, separated by NUL."""
+        return list(_read_files(Path(f"/proc/{self._holder.pid}/root/proc").glob("[0-9]*/cmdline")).values())
+
+    def read_user_files(self) -> dict[Path, bytes]:
+        """Return the files in the user's home, temporary and runtime directories."""
+        roots = (Path(self.env[name]) for name in ("HOME", "TMPDIR", "XDG_RUNTIME_DIR"))
+        return _read_files(path for root in roots for path in root.rglob("*") if not path.is_symlink())
+
     def _set_up_gh(self) -> None:
         self.host = GitHub(self)
         self.env |= {"GH_NO_UPDATE_NOTIFIER": "1", "DO_NOT_TRACK": "1"}
@@ -81,3 +126,12 @@ class Deployment(Isolated):
         login = f'oauth_token = "{TOKEN}"\nexpiration_time = "2999-01-01T00:00:00.000Z"\n'
         self.login = self.write_file(".config/.wrangler/config/default.toml", login)
         self.write_file("shop/wrangler.toml", f'name = "shop"\naccount_id = "{Cloudflare.ACCOUNT}"\n')
+
+
+def _read_files(paths: Iterable[Path]) -> dict[Path, bytes]:
+    contents = {}
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it is gone by now
+            if path.is_file():
+                contents[path] = path.read_bytes()
+    return contents

@@ -121,9 +121,10 @@ class GitHub(MockHost):
 
 
 class Vercel(MockHost):
-    """The project shop of the team acme. `values` is its production environment, and it accepts writes to no other.
+    """The project shop of the team acme.
 
     Attributes:
+        environment: the one that has `values`. The others are empty, and accept no writes.
         types: the type that the CLI gave each variable. Nobody can read a "sensitive" one back.
     """
 
@@ -131,6 +132,7 @@ class Vercel(MockHost):
     TEAM, PROJECT = "team_acme", "prj_shop"
 
     def __init__(self, machine: Isolated) -> None:
+        self.environment = "production"
         self.types: dict[str, str] = {}
         super().__init__(machine)
 
@@ -148,9 +150,9 @@ class Vercel(MockHost):
             case ["GET", "projects", self.PROJECT, "custom-environments"]:
                 return 200, {"environments": []}
             case ["GET", "projects", self.PROJECT, "env"]:
-                names = self.values if query.get("target", ["production"]) == ["production"] else ()
+                names = self.values if query.get("target") in (None, [self.environment]) else ()
                 return 200, {"envs": [self._describe_variable(name) for name in names]}
-            case ["POST", "projects", self.PROJECT, "env"] if body["target"] == ["production"]:
+            case ["POST", "projects", self.PROJECT, "env"] if body["target"] == [self.environment]:
                 if body["key"] in self.values and query.get("upsert") != ["true"]:
                     return 400, {"error": {"code": "ENV_ALREADY_EXISTS", "message": "The variable already exists"}}
                 self.types[body["key"]] = body["type"]
@@ -163,7 +165,8 @@ class Vercel(MockHost):
 
     def _describe_variable(self, name: str) -> object:
         times = dict.fromkeys(("createdAt", "updatedAt"), self.stamps[name] * 1000)
-        return {"id": f"env_{name}", "key": name, "value": "", "type": "sensitive", "target": ["production"], **times}
+        kind = self.types.get(name, "sensitive")
+        return {"id": f"env_{name}", "key": name, "value": "", "type": kind, "target": [self.environment], **times}
 
     def _format_error(self, status: int, message: str) -> object:
         return {"error": {"code": "not_found" if status == 404 else "forbidden", "message": message}}
