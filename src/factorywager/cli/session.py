@@ -406,7 +406,7 @@ class Session(ABC):
         return self.operations.name
 
     @property
-    def other_store(self) -> str | None:
+    def store_override(self) -> str | None:
         """The value of ``--store``, if it selects a different store than the one that would otherwise be used."""
         if self.options.store in (None, Settings.current().store):
             return None
@@ -415,11 +415,11 @@ class Session(ABC):
     @property
     def store_option(self) -> str:
         """What names the store in a command that the user is to type: `` --store team``, or nothing."""
-        if self.other_store is None:
+        if self.store_override is None:
             return ""
         from ..model.shell import quote_argument
 
-        return f" --store {quote_argument(self.other_store)}"
+        return f" --store {quote_argument(self.store_override)}"
 
     @property
     def profile_option(self) -> str:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from . import json
-from .document import Document, join_key_path, verify_places
+from .document import Document, drop_unsafe_slots, join_key_path
 from .found import FoundValue, ValueOrigin
 from .items import MISSING_ATTACHMENT, add_accounts_to_titles, mark_seed
 from .json_text import parse_json
@@ -56,7 +56,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
                 found = found._replace(origin=MISSING_ATTACHMENT)
             found_values.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
     found_values = add_accounts_to_titles(found_values, names.accounts)
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

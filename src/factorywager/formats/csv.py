@@ -20,7 +20,7 @@ from .columns import (
     parse_labelled_lines,
     parse_pair_row,
 )
-from .document import Document, KeyPath, check_value_limits, join_key_path, verify_places
+from .document import Document, KeyPath, check_value_limits, drop_unsafe_slots, join_key_path
 from .found import FoundValue
 from .items import CARDS, SEEDS, add_accounts_to_titles, find_account, fold_label, list_secret_labels, mark_seed
 from .nested import make_unique_paths
@@ -80,7 +80,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     for value, label in zip(values, labels, strict=True):
         rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
     found_values = add_accounts_to_titles(found_values, {row: find_account(fields) for row, fields in rows.items()})
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
 def _mark_item_field(found: FoundValue, label: str) -> FoundValue:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from . import json
-from .document import Document, verify_places, without_places
+from .document import Document, drop_unsafe_slots, without_places
 from .found import FoundValue, Slot, path_ends_with
 from .manifests import decode_base64_text, make_base64_writer
 
@@ -33,7 +33,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     auth = _auth(file)
     found_values = [_decode_found(found, auth) for found in json.read_leaves(document)]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -1,7 +1,7 @@
 """`Document`: a file's text with byte offsets and line numbers, and the helpers that all formats share.
 
-Few parsers report where a value is, so a format finds the position itself. `verify_places` then writes a marker at each
-position and parses the file again. A value whose marker does not come back exactly cannot be rewritten.
+Few parsers report where a value is, so a format finds the position itself. `drop_unsafe_slots` then writes a marker at
+each position and parses the file again. A value whose marker does not come back exactly cannot be rewritten.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ MAX_VALUES: Final = 200_000
 MAX_KEY_LENGTH: Final = 512  # characters of a value's whole key
 _MAX_RETRY_BYTES: Final = (
     4 << 20
-)  # the most bytes that `verify_places` reads again to find the values that have no place
+)  # the most bytes that `drop_unsafe_slots` reads again to find the values that have no place
 
 OTHERS_STAY: Final = "duplicate lines with different values are not stored and stay in the file"
 NO_PLACE: Final = "the value cannot be replaced without changing other parts of the file"
@@ -284,7 +284,7 @@ def quote_json(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)
 
 
-def verify_places(
+def drop_unsafe_slots(
     raw: bytes, found_values: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
 ) -> list[FoundValue]:
     """Return the values, keeping only the places where a write changes that value and nothing else.

@@ -19,9 +19,9 @@ from .document import (
     Document,
     check_value_limits,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     make_unwritable_error,
-    verify_places,
 )
 from .found import FoundValue, ValueOrigin
 from .names import describe_variables, may_be_secret
@@ -99,7 +99,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     lines = group_by_key(_lines(document, environment), lambda line: line.variable)
     found_values = [_make_found(document, occurrences) for occurrences in lines.values()]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import MAX_VALUES, Document, describe_duplicates, group_by_key, verify_places
+from .document import MAX_VALUES, Document, describe_duplicates, drop_unsafe_slots, group_by_key
 from .found import FoundValue, ValueOrigin
 
 name = "fish"
@@ -49,7 +49,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     assignments = group_by_key(_find_assignments(document), lambda each: each.variable)
     found_values = [_make_found(document, occurrences) for occurrences in assignments.values()]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

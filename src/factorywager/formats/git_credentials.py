@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote_to_bytes
 
-from .document import Document, describe_duplicates, group_by_key, verify_places
+from .document import Document, describe_duplicates, drop_unsafe_slots, group_by_key
 from .found import FoundValue, path_ends_with
 from .names import may_be_secret
 
@@ -50,7 +50,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     lines = group_by_key(_lines(document), lambda line: line.key)
     found_values = [_make_found(document, occurrences) for occurrences in lines.values()]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

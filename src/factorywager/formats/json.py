@@ -14,11 +14,11 @@ from .document import (
     Document,
     KeyPath,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     is_key_too_long,
     join_key_path,
     quote_json,
-    verify_places,
 )
 from .found import FoundValue
 from .items import add_accounts_to_titles
@@ -52,7 +52,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     found_values = terraform_state.read(document, manifests.read(read_leaves(document)))
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -61,7 +61,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def read_leaves(document: Document) -> list[FoundValue]:
-    """Like `read`, but without `verify_places`; for formats that are JSON of a certain shape."""
+    """Like `read`, but without `drop_unsafe_slots`; for formats that are JSON of a certain shape."""
     root, plain = parse_json(document)
     values = flatten_values(root, document)
     spans = group_by_key(_leaves(plain), lambda leaf: join_key_path(leaf.path))

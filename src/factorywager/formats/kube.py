@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from ..model.reference import is_reference
 from . import manifests, yaml
-from .document import Document, verify_places
+from .document import Document, drop_unsafe_slots
 from .found import FoundValue, Slot, path_ends_with
 from .manifests import decode_base64_text, make_base64_writer
 
@@ -33,7 +33,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     found_values = [
         _adapt_embedded_data(found) for found in manifests.read(yaml.make_found_values(document, _leaves(document)))
     ]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

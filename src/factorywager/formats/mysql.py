@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import REMOVE_BOM_HINT, Document, describe_duplicates, group_by_key, join_key_path, verify_places
+from .document import REMOVE_BOM_HINT, Document, describe_duplicates, drop_unsafe_slots, group_by_key, join_key_path
 from .found import FoundValue, Slot, path_ends_with
 
 name = "mysql"
@@ -49,7 +49,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         _make_found(raw, options)
         for options in group_by_key(_options(document, raw), lambda option: option.key).values()
     ]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

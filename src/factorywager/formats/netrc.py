@@ -14,10 +14,10 @@ from .document import (
     Document,
     KeyPath,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     join_key_path,
     make_unwritable_error,
-    verify_places,
 )
 from .found import FoundValue, path_ends_with
 from .names import may_be_secret
@@ -65,7 +65,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     found_values = [_make_found(document, key, tokens) for key, tokens in _fields(document).items()]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

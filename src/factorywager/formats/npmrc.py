@@ -14,12 +14,12 @@ from .document import (
     KeyPath,
     check_value_limits,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     has_surrogate,
     join_key_path,
     make_unwritable_error,
     quote_json,
-    verify_places,
 )
 from .found import FoundValue, ValueOrigin, path_ends_with
 from .names import describe_variables
@@ -61,7 +61,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     lines = group_by_key(_lines(document, environment), lambda line: join_key_path(line.path))
     found_values = [_make_found(document, key, occurrences, environment) for key, occurrences in lines.items()]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -10,10 +10,10 @@ from .document import (
     REMOVE_BOM_HINT,
     Document,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     join_key_path,
     make_unwritable_error,
-    verify_places,
 )
 from .found import FoundValue, path_ends_with
 
@@ -46,7 +46,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         _make_found(document, settings)
         for settings in group_by_key(_settings(document), lambda entry: entry.key).values()
     ]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -6,7 +6,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import REMOVE_BOM_HINT, Document, describe_duplicates, group_by_key, make_unwritable_error, verify_places
+from .document import (
+    REMOVE_BOM_HINT,
+    Document,
+    describe_duplicates,
+    drop_unsafe_slots,
+    group_by_key,
+    make_unwritable_error,
+)
 from .found import FoundValue, path_ends_with
 
 name = "pgpass"
@@ -40,7 +47,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     found_values = [
         _make_found(document, lines) for lines in group_by_key(_lines(document), lambda line: line.account).values()
     ]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

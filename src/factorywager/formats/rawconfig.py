@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from ..errors import CorruptError
-from .document import Document, join_key_path, make_unwritable_error, verify_places, without_places
+from .document import Document, drop_unsafe_slots, join_key_path, make_unwritable_error, without_places
 from .found import FoundValue
 
 name = "rawconfig"
@@ -41,7 +41,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             place = document.place(option.begin, option.end, _writer(option.indent))
             found = FoundValue(key, values[key], document.line(option.begin), (place,))
             found_values.append(without_places(found) if option.commented else found)
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

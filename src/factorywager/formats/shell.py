@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from .document import MAX_DEPTH, MAX_VALUES, Document, describe_duplicates, group_by_key, verify_places
+from .document import MAX_DEPTH, MAX_VALUES, Document, describe_duplicates, drop_unsafe_slots, group_by_key
 from .found import FoundValue, ValueOrigin
 
 name = "shell"
@@ -81,7 +81,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     found_values = [
         _make_found(document, occurrences, is_used=variable in used) for variable, occurrences in words.items()
     ]
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

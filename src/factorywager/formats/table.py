@@ -74,7 +74,7 @@ class Layout(NamedTuple):
                 return rows
             spans = next(places, [])
             if row:
-                # a field without a place gets an empty one, which `verify_places` drops
+                # a field without a place gets an empty one, which `drop_unsafe_slots` drops
                 fields = zip(row, chain(spans, repeat((0, 0))), strict=False)
                 rows.append([self._field(document, text, *span) for text, span in fields])
 

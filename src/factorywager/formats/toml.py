@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .document import Document, is_key_too_long, join_key_path, verify_places
+from .document import Document, drop_unsafe_slots, is_key_too_long, join_key_path
 from .found import FoundValue
 from .nested import (
     UNKNOWN,
@@ -61,7 +61,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             field = fields.get(leaf.path, UNKNOWN)
             line = document.line(leaf.begin)
             found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -19,9 +19,9 @@ from .document import (
     KeyPath,
     check_value_limits,
     describe_duplicates,
+    drop_unsafe_slots,
     group_by_key,
     join_key_path,
-    verify_places,
 )
 from .found import FoundValue, ValueOrigin
 from .nested import UNKNOWN, find_field_labels, make_assignment_writer, split_assignment
@@ -75,7 +75,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     found_values = manifests.read(make_found_values(document, *parse_leaves(document)))
-    return verify_places(raw, found_values, lambda changed: read_values(changed, file, environment))
+    return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

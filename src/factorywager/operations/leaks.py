@@ -54,7 +54,7 @@ class Leak(NamedTuple):
     Attributes:
         where: where it was found, or who reported it.
         found: when it was found, as a UTC datetime.
-        is_open: whether the entry still has it.
+        is_current: whether the entry still has it.
         changed: when the entry was last changed; ``None`` if the store keeps no date, or the entry is gone.
         is_revoked: whether it is no longer valid anywhere.
         fingerprint: the key of the fingerprint, and the fingerprint of the value.
@@ -63,7 +63,7 @@ class Leak(NamedTuple):
     ref: Ref
     where: str
     found: datetime
-    is_open: bool
+    is_current: bool
     changed: datetime | None
     is_revoked: bool = False
     fingerprint: tuple[str, str] = ("", "")
@@ -168,9 +168,9 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
                 is_same = modified is None or (
                     modified <= moment if recorded_time is None else modified.timestamp() == recorded_time
                 )
-                is_open = ref in entries and at == 0 and is_same
-                date = None if is_open else modified
-                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, _fingerprint(each)))
+                is_current = ref in entries and at == 0 and is_same
+                date = None if is_current else modified
+                found.append(Leak(ref, each["where"], moment, is_current, date, "revoked" in each, _fingerprint(each)))
         return found
 
     return (yield from _with_records(operations, read))
@@ -194,16 +194,16 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
             changed = None
             for at, each in enumerate(_iter_leaks(fields)):
                 fingerprint = _fingerprint(each)
-                is_open = ref.name in current.unreadable or (
+                is_current = ref.name in current.unreadable or (
                     ref.name in current
                     and (yield from _is_current(operations, ref, current[ref.name], each, is_latest=not at))
                 )
-                if not is_open and changed is None:
+                if not is_current and changed is None:
                     infos = yield from operations.list(ref.service)
                     changed = next((info.modified for info in infos if info.name == ref.name), None)
                 moment = datetime.fromtimestamp(each["found"], UTC)
-                date = None if is_open else changed
-                found.append(Leak(ref, each["where"], moment, is_open, date, "revoked" in each, fingerprint))
+                date = None if is_current else changed
+                found.append(Leak(ref, each["where"], moment, is_current, date, "revoked" in each, fingerprint))
             for value in current.values():
                 value.wipe()
         key = yield from vault.get(_KEY, terms)

@@ -14,7 +14,7 @@ from ..flow import Flow
 from ..model import Ref, Secret, Version
 from ..model.operation import Verb
 from ..model.secret import is_protected
-from ..stores.abilities import Formers, HasFormer
+from ..stores.abilities import HasFormer, PreviousVersionRows
 from ..stores.store import Store, Terms
 from . import Operations
 from .leaks import Leak, LeakRecords
@@ -70,7 +70,7 @@ def find_previous_versions(
     .. versionadded:: 1.4
     """
     operations = operations.internally("searched for earlier values").stored()
-    closed_leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_open and not leak.is_revoked]
+    closed_leaks = [leak for leak in known.leaks if leak.ref in refs and not leak.is_current and not leak.is_revoked]
     found: list[PreviousVersion] = []
     skipped: set[Ref] = set()
     for service in sorted({ref.service for ref in refs}):
@@ -102,10 +102,10 @@ def find_previous_versions(
     return PreviousVersions(found, skipped)
 
 
-def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[Formers | None]]:
+def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Terms], Flow[PreviousVersionRows | None]]:
     """Return a function that reads all previous versions at once, or ``None`` if the store cannot."""
 
-    def read(store: Store, terms: Terms) -> Flow[Formers | None]:
+    def read(store: Store, terms: Terms) -> Flow[PreviousVersionRows | None]:
         if isinstance(store, HasFormer):
             return (yield from store.former(service, names, terms))
         return None if hasattr(store, "versions") else []
@@ -113,8 +113,8 @@ def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Te
     return read
 
 
-def _read_one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[Formers]:
-    found: Formers = []
+def _read_one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[PreviousVersionRows]:
+    found: PreviousVersionRows = []
     for name in names:
         ref = Ref(service, name)
         for version in (yield from operations.versions(ref)):

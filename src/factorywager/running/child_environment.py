@@ -28,14 +28,14 @@ class EnvironmentRequest(NamedTuple):
         only: the only variables that are given; all if empty.
         excluded_names: variables that the program may not see.
         inherit: whether the program gets the caller's environment.
-        given: the only variables that get the value of a reference; ``None`` for all.
+        resolvable: the only variables that get the value of a reference; ``None`` for all.
     """
 
     files: Sequence[str] = ()
     only: Sequence[str] = ()
     excluded_names: Sequence[str] = ()
     inherit: bool = True
-    given: Collection[str] | None = None
+    resolvable: Collection[str] | None = None
 
 
 class ChildEnvironment(NamedTuple):
@@ -45,7 +45,7 @@ class ChildEnvironment(NamedTuple):
         environment: all variables.
         secret: the values that are secrets, by the variables that hold them.
         file_literals: the variables that a file of variables holds as they are.
-        unresolved: the variables whose references were not followed (`EnvironmentRequest.given`).
+        unresolved: the variables whose references were not followed (`EnvironmentRequest.resolvable`).
         spellings: the names as the files and the manifest have them; see `respell_names`.
     """
 
@@ -103,8 +103,8 @@ def prepare_environment(
     known = () if project is None else project.known
     hidden = _list_withheld(request, {*wanted, *written, *declared, *known}, parent)
     unresolved = []
-    if request.given is not None:
-        admitted = {*map(encode_name, request.given)}
+    if request.resolvable is not None:
+        admitted = {*map(encode_name, request.resolvable)}
         unresolved = sorted(name for name in wanted.keys() - hidden if encode_name(os.fsdecode(name)) not in admitted)
     hidden |= {*unresolved}
     found = yield from resolve_references(operations, {name: ref for name, ref in wanted.items() if name not in hidden})

@@ -22,7 +22,7 @@ def execute_plan(plan: RunPlan, resources: RunResources) -> int:
     )
     replaces_process = not (sys.platform == "win32" or has_work_left)
     try:
-        program = resources.make_program(plan.given, will_exec=replaces_process)
+        program = resources.make_program(plan.command_input, will_exec=replaces_process)
         if not resources.may_replan:
             session.close()
         if replaces_process:
@@ -43,9 +43,9 @@ def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
     if resources.leases is not None:
         resources.leases.begin()
     if resources.watch is not None:
-        resources.watch.begin(plan.given)
+        resources.watch.begin(plan.command_input)
     command = SupervisedCommand(resources, masks_output=plan.masks_output)
-    supervisor, status = command.run(program, plan.given)
+    supervisor, status = command.run(program, plan.command_input)
     resources.close_files()
     resources.end_leases()
     if resources.broker is not None:

@@ -57,7 +57,7 @@ class RunPlan(NamedTuple):
         mentions: facts that anyone needs to see only once.
     """
 
-    given: CommandInput
+    command_input: CommandInput
     masks_output: bool
     project: Project | None
     is_empty: bool
@@ -67,7 +67,7 @@ class RunPlan(NamedTuple):
     mentions: Sequence[str] = ()
 
     def __repr__(self) -> str:
-        return f"RunPlan({self.given!r})"
+        return f"RunPlan({self.command_input!r})"
 
 
 class _ResolvedCommand(NamedTuple):
@@ -98,9 +98,9 @@ def build_plan(resources: RunResources) -> RunPlan:
     unlocker.announce(lambda: _list_referred(resources, command, parent))
     declared = None if is_brokered else _find_declared(resources, command, warnings, advice, mentions)
     tracker = OriginTracker(command.project, resources.session.settings, declared)
-    kept = [*request.excluded_names, *(() if broker is None else broker.given)]
+    kept = [*request.excluded_names, *(() if broker is None else broker.revealed_names)]
     parent = tracker.remove_replaced(parent, kept, everything=broker is not None)
-    allowed = () if is_brokered else None if broker is None else broker.given
+    allowed = () if is_brokered else None if broker is None else broker.revealed_names
     if command.project is None and not request.env_file:
         warnings += _check_dotenv_references(parent)
     wanted = EnvironmentRequest(request.env_file, request.only, request.excluded_names, not request.no_inherit, allowed)
@@ -150,7 +150,7 @@ def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: M
     }
     admitted = {*map(encode_name, request.only)} or {*variables}
     if broker is not None:
-        admitted &= {*map(encode_name, broker.given)}
+        admitted &= {*map(encode_name, broker.revealed_names)}
     for name, reference in find_references(variables, "the environment", whole=False).items():
         if name in admitted and name not in hidden:
             yield reference.ref
@@ -249,7 +249,9 @@ def _find_declared(
             warnings.append,
             command.argv,
             requested=only,
-            may_deliver=may_deliver if broker is None else lambda name: name in broker.given and may_deliver(name),
+            may_deliver=may_deliver
+            if broker is None
+            else lambda name: name in broker.revealed_names and may_deliver(name),
             callers_first=not request.no_inherit,
             advise=advice.append,
             mention=mentions.append,
@@ -333,9 +335,9 @@ def _prepare(
                 f"skipped the protected {', '.join(sorted({*skipped.values()}))}; if a script needs it, start the "
                 f"npm command in that script with `fw run`"
             )
-        if wanted.given is not None:
+        if wanted.resolvable is not None:
             wanted = wanted._replace(
-                given=[*wanted.given, *(os.fsdecode(each) for each in npm_references if each[:4] == b"npm_")]
+                resolvable=[*wanted.resolvable, *(os.fsdecode(each) for each in npm_references if each[:4] == b"npm_")]
             )
     prepared = session.run(prepare_environment(session.operations, parent, wanted, declared))
     if broker is not None:
@@ -344,7 +346,7 @@ def _prepare(
         return prepared, None
     from .npm_credentials import build_global_npmrc, replace_with_placeholders
 
-    if wanted.given is not None:
+    if wanted.resolvable is not None:
         prepared = session.run(replace_with_placeholders(prepared))
     if resources.request.contain:  # the file's path would lead nowhere there
         return prepared, None

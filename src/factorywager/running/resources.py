@@ -52,7 +52,7 @@ class RunBroker(Protocol):
     """The broker of a run; see `addons.broker.brokered_run.BrokeredRun`."""
 
     @property
-    def given(self) -> frozenset[str]: ...
+    def command_input(self) -> frozenset[str]: ...
 
     def select_variables(self, project: Project, names: Sequence[str]) -> list[str]: ...
 
@@ -145,7 +145,7 @@ class RunResources:
                 )
 
         def replan() -> CommandInput:
-            command_input = self._plan(self).given
+            command_input = self._plan(self).command_input
             if mode == "signal":
                 self.make_program(command_input, will_exec=False)  # renews the files
             return command_input

@@ -338,7 +338,7 @@ class Former(NamedTuple):
     written: datetime | None
 
 
-Formers: TypeAlias = list[tuple[str, Version, Secret | None]]
+PreviousVersionRows: TypeAlias = list[tuple[str, Version, Secret | None]]
 
 
 @runtime_checkable
@@ -348,7 +348,7 @@ class HasFormer(Protocol):
     .. versionadded:: 1.4
     """
 
-    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]: ...
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]: ...
 
 
 @runtime_checkable

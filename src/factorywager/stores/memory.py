@@ -11,7 +11,7 @@ from ..errors import SecretReleasedError
 from ..flow import Flow, NonReentrantMutex, forks
 from ..model import Info, Ref, Secret, Version
 from ..model.named_tuple import NamedTuple
-from .abilities import Formers, Stamp, Stamps, Watch, no_version, revised
+from .abilities import PreviousVersionRows, Stamp, Stamps, Watch, no_version, revised
 from .snapshots import Snapshot, SnapshotWatch
 from .store import VERSIONS_KEPT, Options, Terms
 
@@ -138,7 +138,7 @@ class MemoryStore:
                 return _copy(ref, entry.value)
             return next((_copy(ref, each.value) for each in entry.former if each.number == number), None)
 
-    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         yield from _no_effect()
         with self._lock:
             return [

@@ -129,7 +129,7 @@ def test_a_record_without_a_number_is_read_and_a_later_one_is_not() -> None:
         yield from vault.set(name, Secret(json.dumps({**said, **more})), terms, Options())
 
     run(leaks._with_records(operations(), write_again))
-    assert [(each.ref, each.where, each.is_open) for each in run(leaks.list_leaks(operations()))] == [
+    assert [(each.ref, each.where, each.is_current) for each in run(leaks.list_leaks(operations()))] == [
         (ref, where, True)
     ]
     run(leaks._with_records(operations(), partial(write_again, format=2)))
@@ -147,7 +147,7 @@ def test_a_value_that_leaked_is_known_after_the_next_one_has() -> None:
     store("old", values[2])
 
     def known() -> list[tuple[str, bool, bool]]:
-        return [(each.where, each.is_open, each.is_revoked) for each in run(leaks.list_leaks(operations()))]
+        return [(each.where, each.is_current, each.is_revoked) for each in run(leaks.list_leaks(operations()))]
 
     assert known() == [("notes:1", False, False), ("notes:0", False, False)]
     run(leaks.record_revocation(operations(), ref, [Secret(values[0])], 7))

@@ -15,7 +15,7 @@ from factorywager.flow.blocking import run
 from factorywager.middleware.audit import checkpoints, pruning, switching, writing
 from factorywager.middleware.audit.format import note
 from factorywager.middleware.audit.format.ratchet import first_step
-from factorywager.middleware.audit.format.record import NO_CODE
+from factorywager.middleware.audit.format.record import INITIAL_MAC
 from factorywager.middleware.audit.format.state import encode
 from factorywager.middleware.audit.format.tree import MerkleTree
 from factorywager.middleware.audit.reading import LogReader
@@ -100,7 +100,7 @@ def test_a_log_that_was_written_anew_is_not_the_checkpoints() -> None:
     before = state()
     for path in directory.glob("*.jsonl"):
         path.unlink()
-    anew = before._replace(step=first_step(seed), last_mac=NO_CODE, size=0)
+    anew = before._replace(step=first_step(seed), last_mac=INITIAL_MAC, size=0)
     (directory / "state").write_bytes(encode(anew))
     write(60)
     with pytest.raises(CorruptError, match="do not match the checkpoint"):

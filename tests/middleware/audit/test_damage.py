@@ -13,7 +13,13 @@ from factorywager.cli.main import main
 from factorywager.middleware.audit import anchors, switching, verified_segments, walking, writing
 from factorywager.middleware.audit.format.checking import RecordPosition, check_segment
 from factorywager.middleware.audit.format.ratchet import advance_to, first_step, next_step
-from factorywager.middleware.audit.format.record import CODE, NO_CODE, decode_record, draft_record, encode_record
+from factorywager.middleware.audit.format.record import (
+    INITIAL_MAC,
+    MAC_SLICE,
+    decode_record,
+    draft_record,
+    encode_record,
+)
 from factorywager.middleware.audit.log import AuditLog
 from harness.plugin.repeats import often
 from middleware.audit.workshop import lines, put, state, store, turned_on, verdict, write
@@ -25,17 +31,17 @@ def made(number: int, *, clear: bool = False) -> list[bytes]:
     """The lines of a log."""
     from middleware.audit.workshop import read_of
 
-    step, before, found = first_step(SEED), NO_CODE, []
+    step, before, found = first_step(SEED), INITIAL_MAC, []
     for each in range(number):
         found.append(encode_record(read_of(each), step, before, 1_800_000_000_000_000 + each, clear=clear))
-        step, before = next_step(step), found[-1][CODE]
+        step, before = next_step(step), found[-1][MAC_SLICE]
     return found
 
 
 def checked(content: bytes, limit: int = 1000) -> list[tuple[int, int, int, int]]:
     return [
         tuple(damage)
-        for damage in check_segment(content, RecordPosition(first_step(SEED), NO_CODE), limit).damaged_ranges
+        for damage in check_segment(content, RecordPosition(first_step(SEED), INITIAL_MAC), limit).damaged_ranges
     ]
 
 
@@ -158,7 +164,7 @@ def test_removed_inserted_swapped_and_repeated_lines_are_found() -> None:
 def test_records_after_the_damage_are_still_good() -> None:
     changed = made(60)
     changed[20] = changed[20].replace(b'"ok"', b'"no"')
-    found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), NO_CODE), 60)
+    found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), INITIAL_MAC), 60)
     assert len(found.valid_lines) == 59
     assert [tuple(damage) for damage in found.damaged_ranges] == [(21, 1, 20, 1)]
 
@@ -259,7 +265,7 @@ def test_nobody_accepts_his_own_change_without_the_key() -> None:
     forged = encode_record(
         draft_record("accepted", {"faults": [list(fault)]}),
         first_step(SEED),
-        NO_CODE,
+        INITIAL_MAC,
         1_800_000_000_000_000,
         clear=True,
     )

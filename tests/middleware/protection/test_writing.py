@@ -45,7 +45,7 @@ def any_shop(request: pytest.FixtureRequest, tmp_path: Path) -> Shop:
 def _list_leaked(shop: Shop) -> list[bool]:
     """Return whether each recorded leak is open."""
     with shop.open_store() as store:
-        return [leak.is_open for leak in run(leaks.list_leaks(Operations(store)))]
+        return [leak.is_current for leak in run(leaks.list_leaks(Operations(store)))]
 
 
 def test_no_command_leaves_a_readable_copy(any_shop: Shop) -> None:

@@ -27,12 +27,12 @@ def test_a_row_describes_its_loader(name: str, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text(FILE)
     (tmp_path / ".env.local").write_text("LOCAL=local\n")
     got = probe.read(tmp_path, NAMES, CALLER)
-    expands, file_only = got["REFERENCE"] == "value", got["OUTSIDE"] is None
+    expands, ignores_environment = got["REFERENCE"] == "value", got["OUTSIDE"] is None
     skips_local = bool(got["LOCAL"]) and not probe.read(tmp_path, NAMES, build_environment("test"))["LOCAL"]
     assert row == row._replace(
         expands=expands,
-        file_only=file_only,
-        overrides=got["BOTH"] == "file" and not file_only,
+        ignores_environment=ignores_environment,
+        overrides=got["BOTH"] == "file" and not ignores_environment,
         keeps_unset=expands and got["UNSET"] == "${FW_UNSET}",
         skips_local=skips_local,
         reexpands=expands and got["DOLLAR"] != CALLER["FW_DOLLAR"],

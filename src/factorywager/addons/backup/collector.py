@@ -21,7 +21,7 @@ from ...model.plurals import format_count
 from ...model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
 from ...model.secret import is_protected
 from ...project.folder_services import list_folder_services
-from ...stores.abilities import Former, Formers, HasFormer
+from ...stores.abilities import Former, HasFormer, PreviousVersionRows
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.provider import is_native
 from .lines import BackupEntry, BackupFolder, BackupItem, is_user_entry
@@ -153,7 +153,7 @@ def read_previous_versions(
     found: dict[str, list[Former]] = {}
     if is_native(store.name) or isinstance(store, HasFormer):
 
-        def fetch_versions(store: Store, terms: Terms) -> Flow[Formers]:
+        def fetch_versions(store: Store, terms: Terms) -> Flow[PreviousVersionRows]:
             return cast("HasFormer", store).former(service, names, terms)
 
         for name, version, value in run(operations.administer(Verb.GET_VERSION, fetch_versions, service, *names)):

@@ -75,7 +75,7 @@ class BrokeredRun:
             self._broker = BrokerProcess(os.environ, debug=session.settings.debug, listener=listener)
 
     @property
-    def given(self) -> frozenset[str]:
+    def revealed_names(self) -> frozenset[str]:
         """The variables whose values the command may hold."""
         if self._project is None:
             return frozenset(self._options.give)
@@ -108,12 +108,14 @@ class BrokeredRun:
             for text in self._sandbox.plan_mounts(project, words):
                 warn_once(self._session.output, text)
         kept = [name for name in names if not declarations[name].reaches("run")]
-        if conflicting := [name for name in kept if name in self.given]:
+        if conflicting := [name for name in kept if name in self.revealed_names]:
             raise ArgumentValueError(
                 f'cannot pass the real value of {conflicting[0]}: it is declared with `deliver = "broker"`',
                 hint=f"remove {conflicting[0]} from --give and `give`, or change its `deliver` in factorywager.toml",
             )
-        revealed = [name for name in names if name in self.given or not (declarations[name].secret or name in kept)]
+        revealed = [
+            name for name in names if name in self.revealed_names or not (declarations[name].secret or name in kept)
+        ]
         self._placeholders = {name: self._placeholders.get(name, "") for name in with_rules if name not in revealed}
         admitted = {*revealed, *self._placeholders}
         self._without_rule = [name for name in names if name not in admitted]
@@ -165,7 +167,7 @@ class BrokeredRun:
 
         prepared = self._replace_copies(prepared, parent)
         environment = dict(prepared.environment)
-        revealed = {*map(encode_name, self.given)}
+        revealed = {*map(encode_name, self.revealed_names)}
         assert self._project is not None
         declarations = self._project.manifest.declarations
         known = {*environment, *map(encode_name, declarations)}  # the value of a declaration may be in a file
@@ -225,7 +227,7 @@ class BrokeredRun:
     def _replace_copies(self, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]) -> ChildEnvironment:
         """Put placeholders into the caller's other variables that contain a real value."""
         assert self._project is not None
-        kept = {*map(encode_name, [*self.given, *self._project.manifest.declarations]), *prepared.secret}
+        kept = {*map(encode_name, [*self.revealed_names, *self._project.manifest.declarations]), *prepared.secret}
         passed_on = {
             name: parent[name] for name in parent.keys() - kept if prepared.environment.get(name) == parent[name]
         }
@@ -252,7 +254,7 @@ class BrokeredRun:
             if value != prepared.environment.get(name) or value in marks or name in settings
         }
         others = [name for name, value in environment.items() if value != parent.get(name)]
-        revealed = [name for name in map(encode_name, self.given) if name in environment]
+        revealed = [name for name in map(encode_name, self.revealed_names) if name in environment]
         environment[BROKER_ENV.encode()] = pack_variables(public, [*others, *revealed])
 
     def wrap_in_sandbox(self, program: Program, files: Sequence[bytes]) -> Program:

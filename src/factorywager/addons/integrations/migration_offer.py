@@ -25,7 +25,7 @@ def set_up_helper(session: Session, tool: str) -> None:
     integrations = Integrations(
         session.operations,
         int(time.time()),
-        store=session.other_store,
+        store=session.store_override,
         accept=make_unverified_prompt(session, tool),
     )
     outcome = session.run(integrations.integrate(tool, ()))

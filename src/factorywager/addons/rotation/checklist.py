@@ -77,7 +77,7 @@ class Checklist:
             elif mark == "unrecorded" or ref not in found:  # `fw secret purge` removes the records
                 steps[ref] = "replace" if (yield from self._operations.exists(ref)) else "revoke"
             elif valid := [leak for leak in found[ref] if not leak.is_revoked]:
-                steps[ref] = "replace" if any(leak.is_open for leak in valid) else "revoke"
+                steps[ref] = "replace" if any(leak.is_current for leak in valid) else "revoke"
             else:
                 steps[ref] = "done"
         return steps

@@ -101,7 +101,7 @@ def plan_rotations(
     present = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
     wipe_outcomes(outcomes)
     dates = yield from resolver.find_due_dates(present)
-    leaked = {leak.ref: leak for leak in leaks if leak.is_open}
+    leaked = {leak.ref: leak for leak in leaks if leak.is_current}
     found = []
     for name, outcome in present.items():
         declaration = outcome.declaration

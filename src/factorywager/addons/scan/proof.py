@@ -88,7 +88,7 @@ def _list_replaced_leaks(operations: Operations, scope: Scope) -> Flow[list[dict
             "revoked": leak.is_revoked,
         }
         for leak in (yield from leaks.list_leaks(operations))
-        if not leak.is_open and scope.service in (None, leak.ref.service)
+        if not leak.is_current and scope.service in (None, leak.ref.service)
     ]
 
 

@@ -165,7 +165,9 @@ def copy_protection_key(location: EntryLocation, copy: EntryLocation) -> Flow[No
 def copy_leak_records(location: EntryLocation, copy: EntryLocation) -> Flow[None]:
     """Mark the copy as leaked if the entry is: others have seen its value."""
     known = [
-        leak for leak in (yield from leaks.list_leaks(location.operations)) if leak.ref == location.ref and leak.is_open
+        leak
+        for leak in (yield from leaks.list_leaks(location.operations))
+        if leak.ref == location.ref and leak.is_current
     ]
     for leak in known:
         yield from leaks.record_leaks(copy.operations, {copy.ref: leak.where}, int(leak.found.timestamp()))

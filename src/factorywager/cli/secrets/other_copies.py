@@ -52,7 +52,7 @@ def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
 def _report_remotes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the remotes that get the changes only with the next sync; none of them is contacted."""
     manifest = current.manifest(session)
-    if manifest is None or session.dry_run or session.other_store is not None or session.command.startswith("sync"):
+    if manifest is None or session.dry_run or session.store_override is not None or session.command.startswith("sync"):
         return
     synced = (session.store, manifest.services[0])
     deletions = {is_deleted for (store, ref), is_deleted in changes.items() if (store, ref.service) == synced}

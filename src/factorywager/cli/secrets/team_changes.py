@@ -96,27 +96,27 @@ class TeamCopyUpdater:
     def _compare(self, pairs: Mapping[EntryPair, bool], *, in_team: bool) -> None:
         """Compare the entries that changed in one store, each with whether it was deleted, with their copies."""
         session, copies = self._session, self._copies
-        changed_store, other_store = (copies.team, copies.own) if in_team else (copies.own, copies.team)
+        changed_store, store_override = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
         reported = session.get_cached(create_reported_set)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
         try:
-            old = session.run(read_entries(other_store, (other for _, other in refs.values())))
+            old = session.run(read_entries(store_override, (other for _, other in refs.values())))
             if not session.dry_run:
                 new = session.run(read_entries(changed_store, (ref for ref, other in refs.values() if other in old)))
             same = {
                 pair
                 for pair, (ref, other) in refs.items()
                 if ref in new
-                and (new[ref] == old[other] or {(changed_store.name, ref), (other_store.name, other)} <= reported)
+                and (new[ref] == old[other] or {(changed_store.name, ref), (store_override.name, other)} <= reported)
             }  # `copy` has named both; its target cannot be read if it is protected
             stale = [pair for pair, (_, other) in refs.items() if other in old and pair not in same]
         except FactoryWagerError as error:
             if not (in_team and isinstance(error, UnavailableError)):  # a CI job has no store of its own
                 names = ", ".join(pair.name for pair in pairs)
                 session.output.warning(
-                    f"{self._describe(other_store)} may still have the old value of {names}: {error.message}"
+                    f"{self._describe(store_override)} may still have the old value of {names}: {error.message}"
                 )
             return
         finally:
@@ -126,7 +126,7 @@ class TeamCopyUpdater:
         if session.command in _SETTERS and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         for pair in stale:
-            if (other_store.name, refs[pair][1]) not in reported:
+            if (store_override.name, refs[pair][1]) not in reported:
                 session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
 
     def _advise(self, pair: EntryPair, *, in_team: bool, deleted: bool) -> str:

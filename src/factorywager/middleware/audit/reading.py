@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from .format.checking import RecordPosition
 from .format.event import AuditEvent
 from .format.ratchet import RatchetStep, RecordKeys, first_step
-from .format.record import CODE, NO_CODE, LogRecord, decode_record, peek_number, peek_time, verify_lines
+from .format.record import INITIAL_MAC, MAC_SLICE, LogRecord, decode_record, peek_number, peek_time, verify_lines
 from .segments import find_segment_start, list_segments
 
 METADATA_OPS: Final = frozenset({"head", "who"})  # operations of records that only help to read the others
@@ -84,13 +84,13 @@ class LogReader:
     def _read(self, data: bytes, start: int = 0) -> Iterator[AuditEntry]:
         """The records of one segment from this line on, the latest first."""
         lines = data.split(b"\n")
-        segment_start = find_segment_start(data, self._first) or RecordPosition(self._first, NO_CODE)
+        segment_start = find_segment_start(data, self._first) or RecordPosition(self._first, INITIAL_MAC)
         keys, processes = LineKeys(segment_start.step), read_processes(lines)
         for at in range(len(lines) - 1, start - 1, -1):
             line, step = lines[at], keys.find_step(lines[at])
             record = decode_record(line, step)
             if record is not None:
-                previous_mac = lines[at - 1][CODE] if at else segment_start.last_mac
+                previous_mac = lines[at - 1][MAC_SLICE] if at else segment_start.last_mac
                 trusted = step is not None and verify_lines([line], 0, step, previous_mac)[0] == 1
                 yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
 

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from ...system.files.reading import read_regular_file
 from .format.checking import RecordPosition
 from .format.ratchet import RatchetStep, advance_to
-from .format.record import CODE, decode_record, peek_number
+from .format.record import MAC_SLICE, decode_record, peek_number
 from .writing import FAILURES
 
 COMPRESSED_SUFFIX: Final = ".gz"  # ends the name of a compressed segment
@@ -92,7 +92,7 @@ def find_record_mac(directory: str, number: int) -> bytes | None:
         data = segment.data()
         if (peek_number(data) or 0) <= number:
             at = data.find(mark)
-            return data[at : data.find(b"\n", at)][CODE] if at >= 0 else None
+            return data[at : data.find(b"\n", at)][MAC_SLICE] if at >= 0 else None
     return None
 
 

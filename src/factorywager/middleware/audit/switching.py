@@ -18,7 +18,7 @@ from ...model.ref import AUDIT
 from ...system.files.private import check_can_make_directory, make_directory
 from .format.checking import RecordPosition, check_segment
 from .format.ratchet import SEED_BYTES, first_step
-from .format.record import NO_CODE, decode_record, draft_record
+from .format.record import INITIAL_MAC, decode_record, draft_record
 from .format.state import CHOICES, ON, LogState, get_log_format
 from .log import AuditLog
 from .segments import list_segments
@@ -119,7 +119,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
     ref = Ref(AUDIT, name)
     yield from operations.internally("the audit log").set(ref, Secret(seed.hex()))
-    new = LogState(name, first_step(seed), NO_CODE, 1, 0, 0, 0, 0, store.name)
+    new = LogState(name, first_step(seed), INITIAL_MAC, 1, 0, 0, 0, 0, store.name)
     if operations.caller.rehearsing:
         return new
     log = AuditLog(path)
@@ -153,8 +153,10 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
         )
     get_log_format().check_version(head.members.get("format"))
     store = yield from operations.serving(operations.terms())
-    state = LogState(head.members["log"], first_step(bytes(SEED_BYTES)), NO_CODE, len(segments), 0, 0, 0, 0, store.name)
-    position = RecordPosition(first_step((yield from read_seed(operations, state))), NO_CODE)
+    state = LogState(
+        head.members["log"], first_step(bytes(SEED_BYTES)), INITIAL_MAC, len(segments), 0, 0, 0, 0, store.name
+    )
+    position = RecordPosition(first_step((yield from read_seed(operations, state))), INITIAL_MAC)
     for segment in segments:
         data = segment.data()
         checked = check_segment(data, position, head.number + _MAX_SEGMENT_RECORDS)

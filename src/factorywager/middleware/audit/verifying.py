@@ -15,7 +15,7 @@ from ...model.ref import describe_store
 from . import anchors
 from .anchors import LogAnchor
 from .format.checking import CheckedSegment
-from .format.record import CODE, NO_CODE, LogRecord, draft_record, peek_number
+from .format.record import INITIAL_MAC, MAC_SLICE, LogRecord, draft_record, peek_number
 from .log import AuditLog
 from .segments import COMPRESSED_SUFFIX
 from .switching import read_seed
@@ -136,7 +136,7 @@ def _verify_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnc
     accepted: dict[int, LogRecord] = {}
     faults: list[LogFault] = []
     notes: list[LogRecord] = []
-    macs = {0: NO_CODE}
+    macs = {0: INITIAL_MAC}
     for segment, checked in check_segments(directory, seed):
         records += len(checked.valid_lines)
         end = checked.end_position.step.number
@@ -226,4 +226,4 @@ def _find_mac_before(checked: CheckedSegment, number: int) -> bytes | None:
             else None
         )
     mark = b'{"n":%d,' % (number - 1)
-    return next((line[CODE] for line in reversed(checked.valid_lines) if line.startswith(mark)), None)
+    return next((line[MAC_SLICE] for line in reversed(checked.valid_lines) if line.startswith(mark)), None)

@@ -16,7 +16,7 @@ from typing import Final, NoReturn
 
 from .format.checking import CheckedSegment, RecordPosition, check_segment
 from .format.ratchet import RatchetStep, first_step
-from .format.record import NO_CODE, peek_number
+from .format.record import INITIAL_MAC, peek_number
 from .segments import Segment, decompress_segment, find_segment_start, list_segments
 from .verified_segments import IntactSegment, VerifiedSegments, summarize_intact
 from .writing import read_log_state
@@ -46,7 +46,7 @@ def check_segments(directory: str, seed: bytes) -> Iterator[tuple[Segment, Check
     found = (
         _check_in_parallel(new, start, limit()) if sum(segment.size for segment in new) > _PARALLEL_THRESHOLD else {}
     )
-    position = RecordPosition(start, NO_CODE)
+    position = RecordPosition(start, INITIAL_MAC)
     for segment in segments:
         intact = found.get(segment.name)
         if intact is not None and intact.begins_at(position):

@@ -22,7 +22,7 @@ from ...system.files.descriptor import FileErrors
 from ...system.files.private import read_private
 from ...system.files.shared import SharedFile
 from .format.ratchet import next_step
-from .format.record import CODE, RecordDraft, draft_record, encode_record, verify_lines
+from .format.record import MAC_SLICE, RecordDraft, draft_record, encode_record, verify_lines
 from .format.state import CLEAR_NAMES, FORMAT, STATE_BYTES, LogState, decode, encode
 
 STORE: Final = "audit log"  # as errors name it
@@ -191,7 +191,7 @@ class LogWriter:
         time, clear = time_ns() // 1000, flags & CLEAR_NAMES != 0
         for draft in drafts:
             encoded = encode_record(draft, step, previous_mac, time, clear=clear)
-            previous_mac = encoded[CODE]
+            previous_mac = encoded[MAC_SLICE]
             step = next_step(step)
             text += encoded + b"\n"
         self._segment.write(text, size)

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...model.info import Version
-    from ...stores.abilities import Former, Formers
+    from ...stores.abilities import Former, PreviousVersionRows
     from ...stores.store import Store, Terms
 
 T = TypeVar("T")
@@ -100,7 +100,7 @@ class HistoryArchive:
         """Return one previous version."""
         return self._read(lambda entries: entries.get_version(ref, number), terms, None)
 
-    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         """Return all previous versions of these entries."""
         return self._read(lambda entries: entries.former(service, names, latest=True), terms, [])
 

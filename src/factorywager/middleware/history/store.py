@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ...model.info import Info, Version
-    from ...stores.abilities import Former, Formers
+    from ...stores.abilities import Former, PreviousVersionRows
     from .archive import Backdate, ExpiryRecord, HistoryArchive
 
 # The capabilities that verbs look for before they write; a dry run looks for the last.
@@ -177,7 +177,7 @@ class HistoryStore:
             return (yield from self._store.get(ref, terms))
         return None
 
-    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         """See `HasFormer`.  The present value may be among them: it was to be replaced, and was not."""
         return self._archive.former(service, names, terms)
 

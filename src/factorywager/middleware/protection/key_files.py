@@ -25,7 +25,7 @@ from ...formats.age.keys import PrivateKey, Recipient
 from ...formats.age.plugins import PluginIdentity, PluginRecipient
 from ...formats.age.recipients import has_private_key, is_public_key, parse_recipient
 from ...formats.age.tagged import TaggedKey
-from ...stores.vault.passphrase_file import reveal_forms
+from ...stores.vault.passphrase_file import reveal_unicode_variants
 from ...system.age_plugin import AgePlugin
 from ...system.files.reading import FileKind, read_user_file
 
@@ -119,7 +119,7 @@ def _read_key_file(
 
     @cache
     def ask() -> Sequence[bytes]:
-        passphrases.extend(reveal_forms(prompter.ask_secret(f"Passphrase for {path}")))
+        passphrases.extend(reveal_unicode_variants(prompter.ask_secret(f"Passphrase for {path}")))
         return passphrases
 
     return read_identities(read_user_file(path, _KIND, Deadline(_READ_TIMEOUT)).raw, path, ask, warn)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import AuthenticationError, InteractionNotAllowedError, LockedError, StoreError, UnavailableError
 from ...formats.age.keys import Passphrase, PrivateKey
-from ...stores.vault.passphrase_file import reveal_forms
+from ...stores.vault.passphrase_file import reveal_unicode_variants
 from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, UnlockOption
 from .prompter import UserPrompter, describe_request
 
@@ -65,5 +65,5 @@ def _try_unlock_options(prompter: UserPrompter, record: KeyRecord) -> PrivateKey
 
 def _try_passphrase(record: KeyRecord, option: UnlockOption, answer: Secret) -> PrivateKey | None:
     with suppress(AuthenticationError):
-        return record.unlock(option, [*map(Passphrase, reveal_forms(answer))])
+        return record.unlock(option, [*map(Passphrase, reveal_unicode_variants(answer))])
     return None

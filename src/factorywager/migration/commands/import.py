@@ -217,7 +217,7 @@ def _get_profile(session: Session) -> str | None:
 
 
 def _make_context(session: Session, options: Options, gathered: ImportInput) -> ImportContext:
-    other = session.other_store
+    other = session.store_override
     provider = None if "://" in (other or "") else other  # a comment cannot hold a store address
     profile = None if gathered.root.file is None else _get_profile(session)
     survey = gathered.survey

@@ -93,7 +93,7 @@ def import_encrypted(
         lambda: _make_document(session, plan, sources, job_progresses),
         text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
         failure=failure,
-        status=EXIT_FOUND if any(each.is_blocked for each in plan.skipped) else 0,
+        status=EXIT_FOUND if any(each.was_requested for each in plan.skipped) else 0,
     )
 
 
@@ -120,7 +120,7 @@ def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile
         output.note(f"  {join_names(names)}")
     reasons: dict[str, list[str]] = {}
     for each in plan.skipped:
-        if each.is_blocked:
+        if each.was_requested:
             reasons.setdefault(each.skip_reason, []).append(each.found.key)
     for reason, stuck in reasons.items():
         output.warning(f"skipped {join_names(stuck)}: {reason}")

@@ -62,7 +62,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
     for (config, raw), tokens in zip(files, found, strict=True):
         service = session.settings.service if session.has_named_service else name_service(config.project)
         named = session.options.store and session.settings.named_store
-        store = named if config.project is None else session.other_store
+        store = named if config.project is None else session.store_override
         launcher = choose_launcher(config, locate_program(), store)
         wanted = [token if _is_wanted(options, token) else token._replace(problem=_EXCLUDED) for token in tokens]
         plans.append(plan_mcp_import(config, raw, wanted, service, launcher, batch, used_references))

@@ -231,7 +231,7 @@ def _migrate(
     chosen = choice.chosen
     filenames = None if options.from_env else options.files or (".env",)
     report = MigrateReport(session, filenames, options.treatment, choice, dry_run=options.dry_run)
-    other = session.other_store
+    other = session.store_override
     provider = None if "://" in (other or "") else other  # a reference cannot hold a store address
     if not chosen:
         report.others = write_initial_manifest(session, options, destination, sources)

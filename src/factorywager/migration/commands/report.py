@@ -189,8 +189,10 @@ class MigrateReport:
             if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
                 yield (f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE.")
             named = plan is not None and plan.provider and plan.rewrites and not may_have_project(get_real_cwd())
-            if self._session.other_store is not None and not named:  # a manifest names no store
-                yield (f"To use these secrets, pass `--store {self._session.other_store}` or set FACTORYWAGER_STORE.")
+            if self._session.store_override is not None and not named:  # a manifest names no store
+                yield (
+                    f"To use these secrets, pass `--store {self._session.store_override}` or set FACTORYWAGER_STORE."
+                )
         if self.others:
             yield f"Found more secrets in {', '.join(self.others)}. To move them, run `fw import FILE`."
         if plan is not None and not plan.moves:

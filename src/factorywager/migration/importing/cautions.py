@@ -148,7 +148,7 @@ def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -
         for name in (() if is_recorded else references)
         if list_needing_preload([loader], has_plain=not layout.find_other_files(name, file))
     ]
-    return [*(comments if loader.file_only else ()), *unexpanded]
+    return [*(comments if loader.ignores_environment else ()), *unexpanded]
 
 
 def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:
@@ -186,7 +186,7 @@ def _check_modes(
     found = []
     for path in modes if plain else ():
         loaders = [LOADERS[each.loader] for each in survey.find_readers(path) if each.loader in LOADERS]
-        if any(each.name not in _LAYERING and not each.file_only for each in loaders):
+        if any(each.name not in _LAYERING and not each.ignores_environment for each in loaders):
             found.append(os.path.relpath(path))
     if found:
         yield (

@@ -51,7 +51,7 @@ class SkippedVariable(NamedTuple):
     source: ValueFile
     found: FoundValue
     skip_reason: str
-    is_blocked: bool
+    was_requested: bool
 
 
 class EncryptedPlan(NamedTuple):

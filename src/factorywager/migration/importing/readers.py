@@ -68,7 +68,7 @@ class RepositorySurvey:
 
         def is_loaded(path: str) -> bool:
             loaders = [LOADERS[use.loader] for use in self._find_uses(path) if use.loader not in ("", UNKNOWN)]
-            return any(not each.file_only for each in loaders)
+            return any(not each.ignores_environment for each in loaders)
 
         return [path for path in self.files if not is_example(path) or is_loaded(path)]
 

@@ -50,7 +50,7 @@ def choose_form(
     tests = [each for each in conflicting if _is_for_tests(layout, each) and not _is_for_tests(layout, file)]
     reasons = [
         *(f"it is also set in {_format_path(each)}" for each in conflicting if each not in tests),
-        *(f"{each.title} ignores environment variables" for each in loaders if each.file_only),
+        *(f"{each.title} ignores environment variables" for each in loaders if each.ignores_environment),
         *(["Turborepo filters environment variables"] if is_filtered else []),
     ]
     if obstacle is not None and reasons:
@@ -90,7 +90,9 @@ def find_obstacle(loaders: Sequence[DotenvLoader], value: str, *, has_plain: boo
 
 def list_needing_preload(loaders: Sequence[DotenvLoader], *, has_plain: bool) -> list[DotenvLoader]:
     """The loaders that would yield a reference itself, unless the preload expands it."""
-    return [each for each in loaders if not each.expands and (not has_plain or each.file_only or each.overrides)]
+    return [
+        each for each in loaders if not each.expands and (not has_plain or each.ignores_environment or each.overrides)
+    ]
 
 
 def encode_value(loaders: Sequence[DotenvLoader], value: str, *, preload: bool) -> str | None:

@@ -35,7 +35,7 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     line = file.lines[variable]
     can_link = file is primary and is_sample(layout, line) and not list_used_variables(line.text)
     fix = f"run `fw setup {variable}`" if can_link else "remove that line"
-    if file is primary and not can_link and any(each.file_only for each in layout.loaders):
+    if file is primary and not can_link and any(each.ignores_environment for each in layout.loaders):
         fix += f" and run `fw setup {variable}`"
     state = "set" if line.text.strip("'\"") else "empty"
     return f"{variable} is {state} in {file.format_place(variable)}, {consequence}; {fix} to use it"

@@ -21,7 +21,7 @@ class DotenvLoader(NamedTuple):
         syntax: the dialect in which it reads values; see `migration.importing.value_syntax`.
         expands: whether it replaces ``${NAME}`` with that variable of the environment.
         preloadable: whether a preload script can expand references for it; see `preload`.
-        file_only: whether it ignores the environment: a value has to come through the file.
+        ignores_environment: whether it ignores the environment: a value has to come through the file.
         overrides: whether the file wins over the caller's variable.
         keeps_unset: whether ``${NAME}`` stays as literal text if the variable is not set.
         skips_local: whether it leaves out ``.env.local`` in test mode.
@@ -33,7 +33,7 @@ class DotenvLoader(NamedTuple):
     syntax: str
     expands: bool = True
     preloadable: bool = False
-    file_only: bool = False
+    ignores_environment: bool = False
     overrides: bool = False
     keeps_unset: bool = False
     skips_local: bool = False
@@ -55,11 +55,11 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader(
             "dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True
         ),
-        DotenvLoader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, file_only=True),
+        DotenvLoader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, ignores_environment=True),
         DotenvLoader("dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True),
         DotenvLoader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
         DotenvLoader("node", "node --env-file", "node", expands=False, preloadable=True),
-        DotenvLoader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, file_only=True),
+        DotenvLoader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, ignores_environment=True),
         DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
         DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
         DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
@@ -69,7 +69,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         # Python
         DotenvLoader("python-dotenv", "python-dotenv", "python"),
         DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
-        DotenvLoader("dotenv-values", "dotenv_values", "python", file_only=True),
+        DotenvLoader("dotenv-values", "dotenv_values", "python", ignores_environment=True),
         DotenvLoader("pydantic-settings", "pydantic-settings", "python"),
         DotenvLoader("django-environ", "django-environ", "django-environ", expands=False),
         DotenvLoader("python-decouple", "python-decouple", "decouple", expands=False),
@@ -80,14 +80,14 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("symfony", "Symfony", "symfony", skips_local=True),
         DotenvLoader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
         DotenvLoader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
-        DotenvLoader("viper", "Viper", "gotenv", file_only=True),
+        DotenvLoader("viper", "Viper", "gotenv", ignores_environment=True),
         DotenvLoader("viper-env", "Viper with AutomaticEnv", "gotenv"),
         DotenvLoader("godotenv", "godotenv", "godotenv", expands=False),
         DotenvLoader("dotenvy", "dotenvy", "dotenvy"),
         # Containers and shells
         DotenvLoader("compose", "Docker Compose", "compose"),
-        DotenvLoader("compose-env-file", "Compose's env_file", "compose", file_only=True),
-        DotenvLoader("docker-env-file", "docker --env-file", "docker", expands=False, file_only=True),
+        DotenvLoader("compose-env-file", "Compose's env_file", "compose", ignores_environment=True),
+        DotenvLoader("docker-env-file", "docker --env-file", "docker", expands=False, ignores_environment=True),
         DotenvLoader("shell", "a shell that sources it", "shell", overrides=True),
         DotenvLoader("make", "make", "make", overrides=True, reexpands=True),
         DotenvLoader(UNKNOWN, "an unknown loader", "python", expands=False),

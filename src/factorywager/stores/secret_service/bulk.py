@@ -137,7 +137,7 @@ def _search_small_service(
 def search_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, SearchResult]]:
     """The items of these entries, all searched for in one round trip; absent names are left out."""
     yield from unlock_default_for_search(conversation)
-    names = [name for name in names if conversation.connection.daemon.keeps_name(Ref(service, name))]
+    names = [name for name in names if conversation.connection.daemon.can_store_name(Ref(service, name))]
     searches = [api.search(api.attributes(Ref(service, name))) for name in names]
     while True:
         replies = yield from conversation.request_all(searches)

@@ -125,7 +125,7 @@ class KeyringDaemon(NamedTuple):
         with value.bytes as view:
             return re.search(_NOT_A_LINE, view) is not None and is_utf8(view)
 
-    def keeps_name(self, ref: Ref) -> bool:
+    def can_store_name(self, ref: Ref) -> bool:
         """Whether the daemon can store this service and this name unchanged."""
         if self.strips_bom and any(text.startswith(_BYTE_ORDER_MARK) for text in ref):
             return False

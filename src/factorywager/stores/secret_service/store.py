@@ -209,6 +209,6 @@ class SecretServiceStore:
 
 
 def _search(conversation: Conversation, ref: Ref) -> Flow[SearchResult]:
-    if not conversation.connection.daemon.keeps_name(ref):
+    if not conversation.connection.daemon.can_store_name(ref):
         return SearchResult([], [])  # the daemon would search for a different name
     return (yield from search(conversation, api.attributes(ref)))

@@ -41,7 +41,7 @@ def write_each(
     """
     daemon = conversation.connection.daemon
     outcomes: dict[str, StoreError | None] = {
-        name: _make_unsafe_name_error() for name in values if not daemon.keeps_name(Ref(service, name))
+        name: _make_unsafe_name_error() for name in values if not daemon.can_store_name(Ref(service, name))
     }
     values = {name: value for name, value in values.items() if name not in outcomes}
     if daemon.writes_by_prompt:
@@ -87,7 +87,7 @@ def check_writes(conversation: Conversation, service: str, values: Mapping[str, 
     """Raise what `write_each` would raise before it writes; unlocks the collection, and creates none."""
     connection = conversation.connection
     for name in values:
-        if not connection.daemon.keeps_name(Ref(service, name)):
+        if not connection.daemon.can_store_name(Ref(service, name)):
             raise _make_unsafe_name_error()
     collection = yield from connection.default_collection(conversation.deadline)
     if collection is None:

@@ -92,11 +92,11 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
     from ...formats.age.plugins import PluginIdentity
 
     def ask() -> Sequence[bytes]:
-        from ..vault.passphrase_file import reveal_forms
+        from ..vault.passphrase_file import reveal_unicode_variants
 
         if KeyPrompt.ask is not None and may_prompt:
             with suppress(InteractionNotAllowedError):
-                return reveal_forms(KeyPrompt.ask(where))
+                return reveal_unicode_variants(KeyPrompt.ask(where))
         raise AuthenticationError(
             f"{where} is protected by a passphrase, but prompting is not possible",
             hint="run `fw` in a terminal, or set FACTORYWAGER_TEAM_IDENTITY_FILE to a key without a passphrase",

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ...flow.progress import OnProgress
     from ...model import Info, Version
-    from ..abilities import Former, Formers
+    from ..abilities import Former, PreviousVersionRows
     from .salvage import LostValue
 
     Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
@@ -164,12 +164,12 @@ class VaultEntries:
         )
         return self._decrypt(ref, *rows[0]) if rows else None
 
-    def former(self, service: str, names: Sequence[str], *, latest: bool = False) -> Formers:
+    def former(self, service: str, names: Sequence[str], *, latest: bool = False) -> PreviousVersionRows:
         """Return the previous versions of these entries; with ``latest``, their current versions too."""
         from ...model import Version
 
         wanted = set(names)
-        found: Formers = []
+        found: PreviousVersionRows = []
         for name, number, revision, written, ciphertext in self._engine.execute(
             "select v.name, v.number, v.revision, v.written, v.sealed"
             " from versions v join entries e using (service, name)"

@@ -50,7 +50,7 @@ def list_other_unicode_forms(passphrase: Secret) -> list[Secret]:
     return [Secret(form) for form in sorted(forms - {raw})]
 
 
-def reveal_forms(passphrase: Secret) -> list[bytes]:
+def reveal_unicode_variants(passphrase: Secret) -> list[bytes]:
     """The passphrase and its `list_other_unicode_forms`, for libraries that take bytes.  The passphrase is wiped."""
     forms = []
     for each in (passphrase, *list_other_unicode_forms(passphrase)):

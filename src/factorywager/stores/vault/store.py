@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from ...model import Info, Version
     from ...model.settings import Settings
-    from ..abilities import Diagnosis, Former, Formers, Stamp, Stamps, Watch
+    from ..abilities import Diagnosis, Former, PreviousVersionRows, Stamp, Stamps, Watch
     from ..full_entry import FullEntry, MergeFunction
     from ..snapshots import Snapshot
     from .admin import VaultAdmin
@@ -190,7 +190,7 @@ class VaultStore:
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         return self.access.read(lambda entries: entries.get_version(ref, number), terms, None)
 
-    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Formers]:
+    def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         return self.access.read(lambda entries: entries.former(service, names), terms, [])
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:

@@ -16,7 +16,7 @@ from ....formats.age.identities import is_encrypted, read_identities
 from ....formats.age.keys import Passphrase
 from ....formats.age.plugins import PluginIdentity
 from ....formats.age.recipients import has_private_key, is_public_key, list_key_lines
-from ....stores.vault.passphrase_file import reveal_forms
+from ....stores.vault.passphrase_file import reveal_unicode_variants
 from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ def load_identities(
     kinds = {stanza.arguments[0] for stanza in stanzas}
     if "scrypt" in kinds:
         phrase = _read_piped_secret(session) or session.prompts.secret(f"Passphrase for {path}")
-        return [*map(Passphrase, reveal_forms(phrase))]
+        return [*map(Passphrase, reveal_unicode_variants(phrase))]
     if "X25519" in kinds and session.at_terminal:
         return [prompt_for_sheets(session)]
     what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
@@ -87,7 +87,7 @@ def _is_sheet(text: str) -> bool:
 
 def _ask_key_passphrase(session: Session, where: str) -> Sequence[bytes]:
     try:
-        return reveal_forms(_read_piped_secret(session) or session.prompts.secret(f"Passphrase for {where}"))
+        return reveal_unicode_variants(_read_piped_secret(session) or session.prompts.secret(f"Passphrase for {where}"))
     except InteractionNotAllowedError:
         raise AuthenticationError(
             f"{where} is protected by a passphrase, but prompting is not possible",

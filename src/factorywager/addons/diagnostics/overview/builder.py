@@ -197,7 +197,7 @@ class OverviewBuilder:
                 continue
             entry = overview.format_arguments(leak.ref)
             seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
-            if leak.is_open:
+            if leak.is_current:
                 present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
             else:
                 detail = f"a previous version {seen}; run `fw secret revoke {entry}` to revoke it"

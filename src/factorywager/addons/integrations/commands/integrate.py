@@ -81,9 +81,11 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     for warning in outcome.warnings:
         session.output.warning(escape_text(warning))
     default_choice = session.providers.choice(Settings.current())
-    if session.other_store is not None and session.other_store != default_choice.find_name(session.operations.terms()):
+    if session.store_override is not None and session.store_override != default_choice.find_name(
+        session.operations.terms()
+    ):
         session.output.warning(
-            f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.other_store} in its "
+            f"{tool} will use the default store unless you set FACTORYWAGER_STORE={session.store_override} in its "
             f"environment"
         )
     return result
@@ -99,7 +101,7 @@ def _open_integrations(session: Session, tool: str = "", root: str | None = None
         session.operations if own_store is None else session.get_cached(lambda _: session.open_store(own_store)),
         int(time.time()),
         {name: value for name, value in os.environ.items() if name != SOCKET.variable} if own_store else os.environ,
-        store=session.other_store,
+        store=session.store_override,
         accept=make_unverified_prompt(session, tool),
         root=root,
     )

@@ -62,7 +62,7 @@ def _describe(session: Session, ref: Ref) -> str:
 
 def _reference(session: Session, info: Info) -> str:
     """A reference to the entry for the next command, which need not repeat ``--store`` to read it."""
-    return format_reference(Ref(info.service, info.name), None if session.other_store is None else session.store)
+    return format_reference(Ref(info.service, info.name), None if session.store_override is None else session.store)
 
 
 def _document(session: Session, info: Info) -> FoundEntry:

@@ -15,11 +15,11 @@ from typing import Any, Final
 from ....model.named_tuple import NamedTuple
 from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_stride
 from .record import (
-    AFTER_CODE,
-    BEFORE_CODE,
-    CODE,
-    CODE_BYTES,
+    AFTER_MAC,
+    BEFORE_MAC,
     DIGEST_BYTES,
+    MAC_BYTES,
+    MAC_SLICE,
     LogRecord,
     decode_record,
     peek_number,
@@ -125,20 +125,20 @@ def verify_intact(data: bytes, position: RecordPosition) -> RecordPosition | Non
     at = 0
     while at < len(data):
         end = data.find(b"\n", at + _CHUNK_SIZE) + 1 or len(data)
-        *parts, last = data[at:end].split(BEFORE_CODE)
+        *parts, last = data[at:end].split(BEFORE_MAC)
         if not parts:
             return None
-        parts[0] = previous_mac + AFTER_CODE + b"\n" + parts[0]
+        parts[0] = previous_mac + AFTER_MAC + b"\n" + parts[0]
         while len(keys) <= len(parts):
             seed, more = derive_stride(seed)
             keys += _split_keys(more)
         codes = b"".join(
             [blake2b(part, key=key, digest_size=DIGEST_BYTES).digest() for part, key in zip(parts, keys, strict=False)]
         )
-        previous_mac = last[:CODE_BYTES]
-        if last[CODE_BYTES:] != AFTER_CODE + b"\n":
+        previous_mac = last[:MAC_BYTES]
+        if last[MAC_BYTES:] != AFTER_MAC + b"\n":
             return None
-        if codes.hex().encode() != b"".join([part[:CODE_BYTES] for part in parts[1:]]) + previous_mac:
+        if codes.hex().encode() != b"".join([part[:MAC_BYTES] for part in parts[1:]]) + previous_mac:
             return None
         del keys[: len(parts)]
         number += len(parts)
@@ -178,7 +178,7 @@ def _find_next_valid(
         if number is None or not position.step.number <= number < limit:
             continue
         step = advance_to(position.step, number)
-        previous_macs = {lines[index - 1][CODE]} if index else set()
+        previous_macs = {lines[index - 1][MAC_SLICE]} if index else set()
         record = decode_record(lines[index], None) if b',"after":"' in lines[index] else None
         if record is not None:  # it contains the code before it, whose record may be missing
             previous_macs.add(str(record.members.get("after")).encode())

@@ -20,15 +20,15 @@ from typing import Any, Final
 from ....model.named_tuple import NamedTuple
 from .ratchet import KEY_BYTES, RatchetStep, derive_stride
 
-CODE_BYTES: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
-NO_CODE: Final = b"0" * CODE_BYTES  # stands before record 0
+MAC_BYTES: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
+INITIAL_MAC: Final = b"0" * MAC_BYTES  # stands before record 0
 
-BEFORE_CODE: Final = b',"code":"'
-AFTER_CODE: Final = b'"}'
-DIGEST_BYTES: Final = CODE_BYTES // 2
+BEFORE_MAC: Final = b',"code":"'
+AFTER_MAC: Final = b'"}'
+DIGEST_BYTES: Final = MAC_BYTES // 2
 
-CODE: Final = slice(-CODE_BYTES - len(AFTER_CODE), -len(AFTER_CODE))  # where a line has it
-_HEAD_END: Final = CODE.start - len(BEFORE_CODE)
+MAC_SLICE: Final = slice(-MAC_BYTES - len(AFTER_MAC), -len(AFTER_MAC))  # where a line has it
+_HEAD_END: Final = MAC_SLICE.start - len(BEFORE_MAC)
 
 _json: Final = JSONEncoder(separators=(",", ":")).encode
 
@@ -89,7 +89,7 @@ def encode_record(draft: RecordDraft, step: RatchetStep, previous_mac: bytes, ti
     else:
         subject_member = f',"of":"{_encrypt_names(subject, key, time)}"'
     head = f'{{"n":{number},"t":{time},"op":"{op}"{members}{subject_member}'.encode()
-    return head + BEFORE_CODE + _compute_mac(key, previous_mac, head) + AFTER_CODE
+    return head + BEFORE_MAC + _compute_mac(key, previous_mac, head) + AFTER_MAC
 
 
 def _compute_mac(key: bytes, previous_mac: bytes, head: bytes) -> bytes:
@@ -99,7 +99,7 @@ def _compute_mac(key: bytes, previous_mac: bytes, head: bytes) -> bytes:
         previous_mac: the code of the record before it.
         head: the line up to the code.
     """
-    between = previous_mac + AFTER_CODE + b"\n"
+    between = previous_mac + AFTER_MAC + b"\n"
     return blake2b(between + head, key=key, digest_size=DIGEST_BYTES).hexdigest().encode()
 
 
@@ -120,7 +120,7 @@ def verify_lines(
     at = start
     for line in lines[start:] if start else lines:
         code = _compute_mac(keys[:KEY_BYTES], previous_mac, line[:_HEAD_END])
-        if line[_HEAD_END:] != BEFORE_CODE + code + AFTER_CODE:
+        if line[_HEAD_END:] != BEFORE_MAC + code + AFTER_MAC:
             break
         previous_mac = code
         at += 1

@@ -14,10 +14,10 @@ from .tree import RepositoryTree, join_paths
 _STRING: Final = re.compile(r"""(["'`])((?:\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")
 _PLACEHOLDER: Final = re.compile(r"[$#]?\{[^{}]*\}|\$\w+|%[sv]")
 _PLAIN_PATH: Final = re.compile(r"[\w@.*/-]+")
-_OTHER_FILE: Final = re.compile(r"[\w./-]*(?:\w\.\w+|\.\w+env)")
+_NON_DOTENV_PATH: Final = re.compile(r"[\w./-]*(?:\w\.\w+|\.\w+env)")
 _FILE_FOLDER: Final = re.compile(r"__dirname|import\.meta\.(?:dir|url)|__DIR__|__dir__")
 _FILE_ITSELF: Final = re.compile(r"__file__|__FILE__|__filename|fileURLToPath\(import\.meta\.url")
-_UP: Final = re.compile(r"\.parent\b|\bdirname\(|\.parents\[(\d)\]|, *(\d)\)|\) *- *(\d)")
+_PARENT_STEP: Final = re.compile(r"\.parent\b|\bdirname\(|\.parents\[(\d)\]|, *(\d)\)|\) *- *(\d)")
 _WORKING_FOLDER: Final = re.compile(r"cwd\(\)|Getwd|Dir\.pwd")
 _NAME: Final = re.compile(r"(?<![\w.])\$?[A-Za-z_]\w*+(?!\s*[(:=]|\.(?:join|resolve|path|Join)\b)")
 _JOINED_BEFORE: Final = re.compile(
@@ -105,7 +105,7 @@ class SourceFile:
     def locate_argument(self, expression: str) -> tuple[str, ...]:
         """The files that an argument names; if it cannot be followed, all that the code names, or else ``.env``."""
         named = self.locate_named(expression)
-        if named or any(_OTHER_FILE.fullmatch(found[2]) for found in _STRING.finditer(expression)):
+        if named or any(_NON_DOTENV_PATH.fullmatch(found[2]) for found in _STRING.finditer(expression)):
             return named
         return self.locate_named(self.text, 0) or self.locate_default(".env")
 
@@ -170,7 +170,7 @@ class SourceFile:
                     base = os.path.normpath(os.path.join(base, *parts))
                     break
         if base is not None:
-            for found in _UP.finditer(expression):
+            for found in _PARENT_STEP.finditer(expression):
                 for _ in range(
                     int(found[1]) + 1 if found[1] else int(found[2]) - 1 if found[2] else int(found[3] or 1)
                 ):
