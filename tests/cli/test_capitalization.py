@@ -19,20 +19,12 @@ _SOURCE = Path(factorywager.__file__).parent
 
 # Their results still start in lower case.
 _EXEMPT = (
-    "addons/broker/",
-    "addons/demo/",
-    "addons/integrations/",
-    "addons/rotation/",
-    "addons/sandbox/",
     "addons/sync/",
-    "cli/disk_consent.py",
     "cli/team/",
-    "cli/timers.py",
-    "cli/vault/",
     "contrib/",
-    "running/",
 )
-_PROPER_NOUNS = {"Azure", "Conjur", "Credential", "Google", "Infisical", "Kubernetes", "Redis", "Windows"}
+_NOTE_POSITIONS = {"build_rotations_result": 2, "make_status_result": 1}  # they pass an argument on to `Result`
+_PROPER_NOUNS = {"Azure", "Conjur", "Credential", "Google", "Infisical", "Kubernetes", "Redis", "Vercel", "Windows"}
 _AS_IN_BUN = {"Expected", "Got"}  # the library's errors about arguments
 
 
@@ -82,6 +74,7 @@ def _find_outliers(source: str, *, checks_results: bool = True) -> Iterator[str]
             name = getattr(call.func, "attr", getattr(call.func, "id", ""))
             results = [each.value for each in call.keywords if name == "Result" and each.arg in ("note", "answer")]
             results += call.args[:1] if name == "note" else []
+            results += call.args[_NOTE_POSITIONS[name] :][:1] if name in _NOTE_POSITIONS else []
             labeled = [each.value for each in call.keywords if each.arg == "hint"]
             labeled += call.args[:1] if name == "warning" or name.endswith("Error") else []
             for text in (text for each in results if checks_results for text in _list_openings(each, function)):
@@ -108,6 +101,7 @@ def test_every_message_follows_the_style() -> None:
         ("Result(note='stored it')", True),
         ("Result(note=f'{options.tense(a, b)} it')", True),
         ("notes = []; notes.append('stored it'); Result(note=notes)", True),
+        ("make_status_result(status, 'locked it')", True),
         ("output.warning('It failed')", True),
         ("NotFoundError('not found', hint='Run this')", True),
         ("Result(note=f'{options.tense(a, b).capitalize()} it.')", False),

@@ -28,5 +28,5 @@ _ON_ANY_STORE = [page for page in _PAGES if page.stem in ("database", "jwt", "mi
 @pytest.mark.parametrize("page", _ON_ANY_STORE, ids=lambda page: page.stem)
 def test_transcript_on_gnome_keyring(page: Path, keyring: GnomeKeyring, command: CommandLine) -> None:
     keyring.start()
-    lines = [line for line in page.read_text().splitlines() if not line.startswith("! created a vault")]
+    lines = [line for line in page.read_text().splitlines() if not line.startswith("! Created a vault")]
     replay("\n".join(lines).replace("the vault", "the keyring").replace("vault", "secret-service"), command)

@@ -97,7 +97,7 @@ def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) ->
     done = project("check")
     assert done.status == 0
     assert "made-up-1" not in done.out.decode() + done.err
-    assert (done.out, done.err) == (b"", "p: 5 variables, no problems found\n")
+    assert (done.out, done.err) == (b"", "p: 5 variables, no problems found.\n")
 
 
 @pytest.mark.long
@@ -253,7 +253,7 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
     terminal = start("setup")
     terminal.expect("DB_PASSWORD (1 of 3): of the application's user\n")
     terminal.expect("Docs: https://docs.example/db\n")
-    terminal.expect("Will be stored as p/db-password (store: vault)\n")
+    terminal.expect("Will be stored as p/db-password (store: vault).\n")
     terminal.expect("Value for DB_PASSWORD: ")
     assert not terminal.echoes
     terminal.type("short\n")

@@ -58,10 +58,10 @@ def test_the_report_says_what_was_hidden_where_and_how_often(command: CommandLin
     script = "echo $TOKEN; echo $TOKEN $TOKEN; echo $TOKEN >&2"
     done = command("run", "--mask-report", "--mask-with", "***", "sh", "-c", script, env=env)
     assert done.out == b"***\n*** ***\n"
-    assert done.err == "***\nmasked TOKEN 1 time in standard error\nmasked TOKEN 3 times in standard output\n"
-    assert command("run", "--mask-report", "true", env=env).err == "nothing was masked\n"
+    assert done.err == "***\nMasked TOKEN 1 time in standard error.\nMasked TOKEN 3 times in standard output.\n"
+    assert command("run", "--mask-report", "true", env=env).err == "Nothing was masked.\n"
     caller = Caller([sys.executable, "-m", "factorywager", "run", "--mask-report"], {**command.env, **env})
-    assert b"masked TOKEN 1 time in the terminal's output" in caller.on_terminal(["sh", "-c", "echo $TOKEN"]).text
+    assert b"Masked TOKEN 1 time in the terminal's output" in caller.on_terminal(["sh", "-c", "echo $TOKEN"]).text
 
 
 @pytest.mark.long

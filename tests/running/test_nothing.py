@@ -69,7 +69,7 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
     done = command("inject", "template")
     assert (done.out, done.err) == (
         b"listen 80;\n",
-        "template has nothing to fill in; write {{ NAME }} where a value should go\n",
+        "template has nothing to fill in; write {{ NAME }} where a value should go.\n",
     )
 
 

@@ -31,7 +31,7 @@ def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allo
         raise PlatformError(
             f"{names}: {reason.message}", hint=f"{hint}; or: {reason.hint}" if reason.hint else hint
         ) from None
-    session.output.note(f"no in-memory directory is available; to skip this question, add {advice}")
+    session.output.note(f"No in-memory directory is available; to skip this question, add {advice}.")
     question = f"Write {names} to a private temporary file? The file is deleted afterwards, but may be written to disk."
     if not session.prompts.confirm(question):
         raise CanceledError("nothing was written") from None

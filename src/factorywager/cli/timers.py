@@ -71,16 +71,16 @@ def install(
         if not is_available:
             session.output.warning(f"{kind} is not available on this system, so the timer cannot run here")
         note = (
-            f"nothing was installed; {_explain_activation(kind, timer.name)}"
+            f"Nothing was installed; {_explain_activation(kind, timer.name)}."
             if is_available
-            else "nothing was installed"
+            else "Nothing was installed."
         )
         return Result(lambda: document(definition), text=definition, note=note)
-    note = f"{options.tense('wrote', 'write')} {path} without activating it"
+    note = f"{options.tense('wrote', 'write').capitalize()} {path} without activating it"
     if not is_available:
         note += "; the timer cannot run until systemd is running"
     note += "" if options.dry_run else f"; {step}"
-    return Result(lambda: document(text or str(path)), text=text, note=note)
+    return Result(lambda: document(text or str(path)), text=text, note=f"{note}.")
 
 
 def _explain_activation(kind: str, name: str) -> str:

@@ -64,7 +64,7 @@ class SupervisedCommand:
             previous = program, given
             given = self._watch.take()
             program = self._make_program(given)
-            self._output.note(f"restarted {given.argv[0]} because its variables changed")
+            self._output.note(f"Restarted {given.argv[0]} because its variables changed.")
 
     def end(self, supervisor: Supervisor, status: int) -> int:
         """Report lost output and masked values, then end as the command did; returns the exit status."""
@@ -96,6 +96,6 @@ class SupervisedCommand:
 
     def _report(self) -> None:
         for (name, stream), count in sorted(self._masked_counts.items()):
-            self._output.note(f"masked {name} {count} time{'' if count == 1 else 's'} in {stream}")
+            self._output.note(f"Masked {name} {count} time{'' if count == 1 else 's'} in {stream}.")
         if not self._masked_counts:
-            self._output.note("nothing was masked")
+            self._output.note("Nothing was masked.")

@@ -50,7 +50,7 @@ def test_a_host_with_a_rule_is_listed_only_for_plain_http(command: CommandLine) 
     blocked = BlockedHosts(str(command.directory), None, lambda host, port: port == 443)
     assert [blocked.record("a.test", port, ()) for port in (443, 80)] == ["a.test", "a.test:80"]
     assert [each["host"] for each in json.loads(command("rule", "list", "--json").out)["hosts"]] == ["a.test:80"]
-    assert "no request has used KEY yet; if a server answers 401" in command("rule", "list").err
+    assert "No request has used KEY yet; if a server answers 401" in command("rule", "list").err
 
 
 def test_secrets_are_removed_from_a_blocked_name() -> None:

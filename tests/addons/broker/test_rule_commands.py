@@ -72,7 +72,7 @@ def test_a_person_reads_the_rule_and_the_project_stays_allowed(project: CommandL
     )
     assert _file(project) == _FILE
     terminal.type("y\n")
-    terminal.expect("GITHUB_TOKEN can be used in requests to api.github.com\n")
+    terminal.expect("GITHUB_TOKEN can be used in requests to api.github.com.\n")
     assert terminal.end() == 0
     assert _file(project) == _FILE.replace("true }\n", 'true }\nrequests = ["api.github.com"]\n')
     assert _is_allowed(project)
@@ -84,7 +84,7 @@ def test_a_project_that_was_not_allowed_does_not_become_so(project: CommandLine,
     terminal.expect('+ requests = ["POST api.stripe.com/v1/customers"]')  # whatever else is quiet
     terminal.type("y\n")
     assert terminal.end() == 0
-    assert "these rules are not in effect yet" in project("rule", "list").err
+    assert "These rules are not in effect yet" in project("rule", "list").err
     assert not _is_allowed(project)
 
 
@@ -184,7 +184,7 @@ def _uses(project: CommandLine) -> RuleUsageLog:
 
 
 def test_the_list_has_each_rule_with_its_uses_and_what_none_allows(project: CommandLine) -> None:
-    assert "this project has no rules" in project("rule", "list").err
+    assert "This project has no rules" in project("rule", "list").err
     rules = '[secrets.GITHUB_TOKEN]\nrequests = ["api.github.com"]'
     (project.directory / "factorywager.toml").write_text(
         _FILE.replace("[secrets.GITHUB_TOKEN]", rules).replace(

@@ -60,9 +60,9 @@ def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFi
     assert "error: don't know how to rotate PLAIN\n" in said
     assert "fw rotate PLAIN --driver generated\n" in said
     assert main(["rotate", "PLAIN", "--driver", "generated"]) == 0
-    assert "rotated PLAIN (store: vault)\n" in capfd.readouterr().err
+    assert "Rotated PLAIN (store: vault).\n" in capfd.readouterr().err
     assert main(["rotate", "--undo"]) == 0
-    assert capfd.readouterr().err == "restored the old value of PLAIN\n"
+    assert capfd.readouterr().err == "Restored the old value of PLAIN.\n"
 
 
 def test_what_is_due_is_rotated_and_what_needs_a_person_is_named(capfd: pytest.CaptureFixture[str]) -> None:
@@ -131,7 +131,7 @@ def test_a_person_is_reminded_of_the_old_value(capfd: pytest.CaptureFixture[str]
     finally:
         os.dup2(before, 0)
         os.close(before)
-    assert "the old value stays valid until you revoke it with its issuer" in capfd.readouterr().err
+    assert "The old value stays valid until you revoke it with its issuer" in capfd.readouterr().err
     assert stored(Ref("com.factorywager.cli", "token")) == "another"
 
 

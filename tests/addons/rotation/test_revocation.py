@@ -72,7 +72,7 @@ def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     assert command("set", "token", stdin=GITHUB.encode()).status == 0
     done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
     assert (done.status, issuer.requests) == (0, [])  # there was no prompt
-    assert "the old value stays valid until it is revoked. Delete it in GitHub" in done.err
+    assert "The old value stays valid until it is revoked. Delete it in GitHub" in done.err
     assert "fw secret revoke token" in done.err
     return command
 
@@ -143,10 +143,10 @@ def test_a_rotation_ends_with_the_question(refuses: int, command: CommandLine, i
     terminal = Terminal(line, env=command.env, directory=command.directory, size=(200, 50))
     terminal.expect("New value for token: ")
     terminal.type(f"{OTHER}\n")
-    terminal.expect("rotated com.factorywager.cli/token")
+    terminal.expect("Rotated com.factorywager.cli/token")
     terminal.expect(f"to {issuer.url} so that GitHub revokes it? [y/N]:")
     terminal.type("y\n")
-    terminal.expect("the old value stays valid until it is revoked" if refuses else "GitHub revoked the old value")
+    terminal.expect("The old value stays valid until it is revoked" if refuses else "GitHub revoked the old value")
     assert terminal.end() == 0  # the entry has its new value
 
 

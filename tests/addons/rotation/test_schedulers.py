@@ -86,7 +86,7 @@ def test_a_mac_rejects_systemd_before_it_prints_or_writes(command: CommandLine, 
 def test_a_mac_gets_a_launch_agent(command: CommandLine, words: tuple[str, ...]) -> None:
     agents = Path(command.env["HOME"], "Library/LaunchAgents")
     printed = command.on_a_mac(*words, "--install-timer", "launchd")
-    assert (b"</plist>" in printed.out, "nothing was installed" in printed.err) == (True, True)
+    assert (b"</plist>" in printed.out, "Nothing was installed" in printed.err) == (True, True)
     assert command.on_a_mac(*words, "--install-timer", "--dry-run").status == 0
     assert not agents.exists()
     done = command.on_a_mac(*words, "--install-timer")

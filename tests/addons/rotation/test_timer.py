@@ -31,7 +31,7 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
     units = Path(project.env["HOME"], ".config/systemd/user")
     dry = project("rotate", "--install-timer", "systemd", "--dry-run")
-    assert (dry.status, dry.err.startswith("would write"), units.exists()) == (0, True, False)
+    assert (dry.status, dry.err.startswith("Would write"), units.exists()) == (0, True, False)
     done = project("rotate", "--install-timer", "systemd", "--store", "vault")
     assert done.status == 0, done.err
     (timer,) = units.glob("*.timer")

@@ -36,7 +36,7 @@ def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine)
     assert blog("get", name).out == b"postgres://blog\n"
     assert blog("scan", ".", "--only", name).status == 0
     assert blog("rotate", name, "--driver", "by-hand", stdin=b"postgres://newer").status == 0
-    assert "restored the old value" in blog("rotate", name, "--undo").err
+    assert "Restored the old value" in blog("rotate", name, "--undo").err
     assert "Deleted DATABASE_URL from" in blog("delete", name).err
     assert blog("get", "database-url", *SHARED).out == b"postgres://shop\n"
 

@@ -136,7 +136,7 @@ def test_env_file_serves_after_one_prompt_that_can_be_interrupted(shop: CommandL
     assert not (shop.directory / "served").exists()
     terminal = start(shop, *FW, "env-file", "served")
     answer(terminal)
-    terminal.expect("serving")
+    terminal.expect("Serving")
     assert all(STRIPE in (shop.directory / "served").read_text() for _ in range(2))
     terminal.type("\x03")
     assert terminal.end() == 0

@@ -355,7 +355,7 @@ def test_a_leak_is_closed_by_set_and_revoked_after_one_prompt(shop: Shop) -> Non
     shop("set", "STRIPE_KEY", value=SECOND)
     assert _list_leaked(shop) == [False]
     shop("revoke", "STRIPE_KEY", "--done", status=_LOCKED)
-    assert "noted the old value" in shop.unlock("revoke", "STRIPE_KEY", "--done")
+    assert "Marked the old value" in shop.unlock("revoke", "STRIPE_KEY", "--done")
     assert "1 of 1 secret done" in shop("rotate", "--leaked", "--all", "--yes").err
     assert shop.find_exposed() == []
 

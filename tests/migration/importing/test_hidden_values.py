@@ -64,7 +64,7 @@ def test_env_file_and_inject_follow_the_line(command: CommandLine, value: str) -
     _import_and_edit(command, f"API_TOKEN={value}")
     assert command("inject", "-", stdin=b"<{{ API_TOKEN }}>").out.decode() == f"<{value}>\n"
     terminal = Terminal([*_FW, "env-file", "served.env"], env=command.env, directory=command.directory)
-    terminal.expect("serving served.env")
+    terminal.expect("Serving served.env")
     served = read(command, "served.env")
     terminal.type("\x03")
     terminal.end()

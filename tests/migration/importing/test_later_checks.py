@@ -76,7 +76,7 @@ def run_env(user):
 def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_path):
     assert read_warnings(import_project(tmp_path, files | EXAMPLE | {".env": DOTENV})) == []
     done = clone_project(tmp_path).fw("check", API_TOKEN=OTHER)
-    assert (done.status, done.err) == (0, "shop: 1 variable, no problems found\n")
+    assert (done.status, done.err) == (0, "shop: 1 variable, no problems found.\n")
 
 
 @pytest.mark.parametrize(
@@ -129,7 +129,7 @@ def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
     assert read_warnings(user) == []
     assert (user.directory / ".env").read_text() == before
     user.shell("rm .env.test; sed -i 's/^# API_TOKEN/API_TOKEN/' .env")
-    assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning\n"
+    assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning.\n"
 
 
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])

@@ -33,7 +33,7 @@ def test_both_streams_are_masked_and_other_bytes_and_the_status_stay(project: Wi
     done = project.fw("run", "--mask-report", "--", *project.script(PRELUDE + code))
     assert (done.status, done.out) == (7, bytes(range(256)) * 2000 + MASK + b"\n"), done.err
     assert f"oops {MASK.decode()}\n" in done.err
-    assert "masked API_TOKEN 1 time in standard error" in done.err
+    assert "Masked API_TOKEN 1 time in standard error" in done.err
     assert "left a background process" not in done.err
 
 

@@ -48,7 +48,7 @@ def full(command: CommandLine) -> CommandLine:
 def _exported(command: CommandLine, form: str, file: str) -> Path:
     done = command("export", "--all", "--format", form, "--output", file)
     assert (done.status, done.out) == (0, b"")
-    assert f"exported 4 secrets to {file}; the file is not encrypted" in done.err
+    assert f"Exported 4 secrets to {file}. The file is not encrypted" in done.err
     path = command.directory / file
     assert path.stat().st_mode & 0o777 == 0o600
     return path

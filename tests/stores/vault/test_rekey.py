@@ -313,7 +313,7 @@ def test_the_command_refuses_and_says_what_to_do(command: CommandLine, tmp_path:
     assert "--new-key-file" in refused.err
     done = command("vault", "rekey", "--new-key-file", str(new))
     assert done.status == 0
-    assert "earlier copies of the vault still need the old key" in done.err
+    assert "Earlier copies of the vault still need the old key" in done.err
     assert f"set {KEY_FILE} to {new}" in done.err
     command.env[KEY_FILE] = str(new)
     assert command("--store", "vault", "get", "token").out == b"made-up\n"

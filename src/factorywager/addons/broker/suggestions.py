@@ -14,10 +14,10 @@ from .shapes import TELEGRAM_TOKEN
 _TWILIO_ACCOUNT: Final = re.compile("AC[0-9a-f]{32}")
 _DISCORD: Final = re.compile(r"(?:\w+\.)?discord(?:app)?\.com")
 _SDK_SETTINGS: Final = (
-    (re.compile(r"\w+\.stripe\.com"), 'Python\'s stripe needs `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]`'),
+    (re.compile(r"\w+\.stripe\.com"), 'Python\'s stripe needs `stripe.ca_bundle_path = os.environ["SSL_CERT_FILE"]`.'),
     (
         re.compile(r".*\.sentry\.io"),
-        "Python's sentry_sdk needs `proxy_headers`; see the Broker clients page of the documentation",
+        "Python's sentry_sdk needs `proxy_headers`; see the Broker clients page of the documentation.",
     ),
 )
 
@@ -52,5 +52,5 @@ def list_sdk_settings(host: str) -> list[str]:
 
 def explain_rejection(server: str) -> list[str]:
     """The cause and the fix, after a client has rejected the broker's certificate for ``HOST[:PORT]``."""
-    cause = f"a client rejected the broker's certificate for {server} because it uses its own CA list"
-    return [f"{cause}; make it trust the file in $SSL_CERT_FILE", *list_sdk_settings(server.partition(":")[0])]
+    cause = f"A client rejected the broker's certificate for {server} because it uses its own CA list"
+    return [f"{cause}; make it trust the file in $SSL_CERT_FILE.", *list_sdk_settings(server.partition(":")[0])]

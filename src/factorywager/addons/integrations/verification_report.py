@@ -35,9 +35,9 @@ def describe_verifications(tool: str, outcome: IntegrationOutcome, dry_run: bool
     for (command, answered), names in ways.items():
         logins = ", ".join(names)
         if dry_run:
-            lines.append(f"would verify that `{command}` gets {logins}, and change nothing if it does not")
+            lines.append(f"Would verify that `{command}` gets {logins}, and change nothing if it does not.")
         elif answered:
-            lines.append(f"verified that `{command}` gets {logins} from the store")
+            lines.append(f"Verified that `{command}` gets {logins} from the store.")
         else:
-            lines.append(f"did not verify that {tool} gets {logins}: the store must be unlocked interactively")
+            lines.append(f"Did not verify that {tool} gets {logins}: the store must be unlocked interactively.")
     return lines

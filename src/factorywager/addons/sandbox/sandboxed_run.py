@@ -110,7 +110,7 @@ class SandboxedRun(BrokeredRun):
         if (code := os.waitstatus_to_exitcode(status)) > 0 and code != _INTERRUPTED:
             from .installs.differences import LIMITS_DOC
 
-            self._session.output.note(f"the command failed in the sandbox; see {LIMITS_DOC}")
+            self._session.output.note(f"The command failed in the sandbox; see {LIMITS_DOC}")
 
     def _list_hosts(self) -> Sequence[str]:
         """Return the manifest's `hosts`, if the user has allowed it.  Nothing else in it counts."""

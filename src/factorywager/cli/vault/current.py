@@ -18,7 +18,7 @@ def report_created(session: Session, vault: VaultStore, path: str) -> None:
     mode, file = vault.access.keys.pin.mode().value, session.settings.vault_passphrase_file
     openers = {"passphrase": "your passphrase file", "sealed": "a key in the keyring"}
     opener = openers.get(mode, "a key file")
-    session.output.note(f"created a vault in {path}, protected by {opener} (run `fw store rekey` to change this)")
+    session.output.note(f"Created a vault in {path}, protected by {opener} (run `fw store rekey` to change this).")
     if file and mode == "passphrase":
         from .passphrases import make_passphrase_reader
 

@@ -120,7 +120,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         report.document,
         table=report.table() if options.verbose else None,
         text=adapt_program_name("\n".join(map(escape_text, report.lines(verbose=options.verbose)))) or None,
-        note=() if failure is not None else summary,
+        note=() if failure is not None else f"{summary}.",
         failure=failure,
     )
 

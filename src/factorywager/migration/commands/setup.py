@@ -227,7 +227,7 @@ class _Setup:
         place = f"{destination.name} ({destination.operations.name}: {ref})"
         note(
             f"  {'Would' if self._options.dry_run else 'Will'} be stored as {ref} (store: "
-            f"{destination.operations.name})"
+            f"{destination.operations.name})."
         )
         if self._options.dry_run:
             self.skipped.append(outcome.name)

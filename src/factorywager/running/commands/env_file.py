@@ -164,12 +164,12 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
 
 
 def _announce(session: Session, options: Options, snapshot: _Snapshot) -> None:
-    message = f"serving {options.path}; press Ctrl-C to stop"
-    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.warnings]))
+    message = f"Serving {options.path}; press Ctrl-C to stop"
+    session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.warnings]) + ".")
     if not snapshot.text:
         from .export import explain_empty_export
 
-        session.output.note(f"the file is empty: {explain_empty_export(current.project(session).manifest)}")
+        session.output.note(f"The file is empty: {explain_empty_export(current.project(session).manifest)}.")
 
 
 def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announced: Sequence[str]) -> None:
@@ -184,7 +184,7 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announc
         except OSError:
             return  # it is removed
         if is_read_under_broker(reader):
-            session.output.note(f"a command under `fw agent run` opened {options.path}, and was given no values")
+            session.output.note(f"A command under `fw agent run` opened {options.path}, and was given no values.")
             _write_to_reader(reader, b"# No values under `fw agent run`. Use the placeholders in the environment.\n")
             continue
         try:

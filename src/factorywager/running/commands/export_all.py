@@ -203,10 +203,9 @@ def _build_result(
     }
     for ref, how in altered:
         session.output.warning(f"{ref}: {how}")
-    notes = [f"exported {count} {'secret' if count == 1 else 'secrets'}"]
-    if output is not None:
-        notes[0] += f" to {output}; the file is not encrypted, so delete it after importing"
+    notes = [f"Exported {count} {'secret' if count == 1 else 'secrets'}"]
+    notes[0] += "." if output is None else f" to {output}. The file is not encrypted, so delete it after importing."
     if skipped:
-        notes.append("not exported:")
+        notes.append("Not exported:")
         notes += [f"{ref}: {why}" for ref, why in skipped]
     return Result(lambda: document, text=text, note=notes, status=EXIT_NEEDS_ATTENTION if skipped else 0)

@@ -76,14 +76,14 @@ def run(session: Session, options: Options) -> Result[Injected]:
         return {**fields, "text": text} if shown else fields
 
     notes = (
-        [] if slots else [f"{options.template} has nothing to fill in; write {{{{ NAME }}}} where a value should go"]
+        [] if slots else [f"{options.template} has nothing to fill in; write {{{{ NAME }}}} where a value should go."]
     )
     if shown:
         if not session.output.as_json:
             write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
     count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
-    done = f"{options.tense('filled in', 'fill in')} {count} in {options.output or options.template}"
+    done = f"{options.tense('filled in', 'fill in').capitalize()} {count} in {options.output or options.template}."
     return Result(document, note=[done, *notes])
 
 

@@ -151,7 +151,7 @@ def test_each_project_is_set_up_and_restored_by_itself(
         monkeypatch.chdir(file.parent)
         assert '"factorywager": {' in done_by(place, "claude", "--dry-run")
         assert file.read_text() == _BEFORE
-        assert "added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
+        assert "Added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
         assert "claude is already set up" in done_by(place, "claude")
     listed = {each["tool"]: each["integrated"] for each in json.loads(integrate(place, "--list", "--json").out)}
     assert (listed["claude"], listed["codex"]) == (True, False)

@@ -196,7 +196,7 @@ def test_git_hooks_and_failures_point_to_the_guide(machine: Isolated) -> None:
         machine, {"package.json": json.dumps(package), ".npmrc": f"{QUIET_NPM}audit=false\n", ".githooks/x": ""}
     )
     status, errors = run_sandboxed(machine, "npm", "install")
-    assert (status != 0, errors.endswith(f"the command failed in the sandbox; see {POINTER}")) == (True, True), errors
+    assert (status != 0, errors.endswith(f"The command failed in the sandbox; see {POINTER}")) == (True, True), errors
     package["scripts"]["prepare"] += " || true"  # as the guide says
     write_files(machine.directory, {"package.json": json.dumps(package)})
     status, errors = run_sandboxed(machine, "npm", "install")

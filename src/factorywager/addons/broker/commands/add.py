@@ -91,7 +91,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         place = project.manifest.origin(options.name, "requests")[-1]
         allowed = Trust().is_allowed(project)
         return _build_result(
-            options, str(rule), place.rsplit(":", 2)[0], allowed, [f"this rule already exists in {place}"], added=False
+            options, str(rule), place.rsplit(":", 2)[0], allowed, [f"This rule already exists in {place}."], added=False
         )
     change = plan_rule(project, options.name, str(rule))
     return _apply_change(session, options, project, change, [summary, *list_sdk_settings(rule.host)])
@@ -103,9 +103,9 @@ def _add_host(session: Session, options: Options, host: str) -> Result[RuleAdded
     if host in project.manifest.agents.get("hosts", ()):
         allowed = Trust().is_allowed(project)
         later = "" if allowed else "; review the file, then run `fw allow`"
-        notes = [f"{host} is already listed in {change.file.display_path}{later}"]
+        notes = [f"{host} is already listed in {change.file.display_path}{later}."]
         return _build_result(options, host, change.file.display_path, allowed, notes, added=False)
-    return _apply_change(session, options, project, change, [f"commands behind the broker can connect to {host}"])
+    return _apply_change(session, options, project, change, [f"Commands behind the broker can connect to {host}"])
 
 
 def _apply_change(
@@ -114,7 +114,7 @@ def _apply_change(
     rule, path = change.request, change.file.display_path
     if options.dry_run:
         change.change.write(dry_run=True)
-        notes = [*change.difference, "would add the rule"]
+        notes = [*change.difference, "Would add the rule."]
         return _build_result(options, rule, path, Trust().is_allowed(project), notes, added=False)
     if not session.at_terminal:
         raise InteractionNotAllowedError(
@@ -126,10 +126,8 @@ def _apply_change(
     if not session.prompts.confirm("Add this rule?"):
         raise CanceledError("nothing was changed")
     allowed = change.write(session.settings.profiles)
-    later = " after you review factorywager.toml and run `fw allow`"
-    return _build_result(
-        options, rule, path, allowed, [outcome[0] + ("" if allowed else later), *outcome[1:]], added=True
-    )
+    later = "" if allowed else " after you review factorywager.toml and run `fw allow`"
+    return _build_result(options, rule, path, allowed, [f"{outcome[0]}{later}.", *outcome[1:]], added=True)
 
 
 def _build_result(

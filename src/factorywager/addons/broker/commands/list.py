@@ -44,19 +44,19 @@ def run(session: Session, options: Options) -> Result[RulesListed]:
     for host in hosts:
         usage = "allowed host" if host["listed"] else f"host blocked {_format_times(host['blocked'])}"
         rows.append(("-", host["host"], usage, _format_time(host["last"])))
-    notes = [] if rows else ["this project has no rules; run `fw agent rule add NAME` to add one"]
+    notes = [] if rows else ["This project has no rules; run `fw agent rule add NAME` to add one."]
     if commands := [each["command"] for each in hosts if each["command"]]:
-        notes.append(f"to allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
+        notes.append(f"To allow {'the' if len(commands) == 1 else 'the last'} blocked host, run: {commands[-1]}")
     untrusted = [use.request for use in uses if use.outcome == "untrusted" and use.last > time.time() - _DAY]
     notes += [line for server in untrusted for line in explain_rejection(server)]
     if not untrusted and (unused := _list_unused(found)):
         notes.append(
-            f"no request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
-            "that the client uses HTTPS_PROXY"
+            f"No request has used {', '.join(unused)} yet; if a server answers 401, check that its host has a rule and "
+            "that the client uses HTTPS_PROXY."
         )
     allowed = Trust().is_allowed(project)
     if any(rules.values()) and not allowed:
-        notes.append("these rules are not in effect yet; review factorywager.toml, then run `fw allow`")
+        notes.append("These rules are not in effect yet; review factorywager.toml, then run `fw allow`.")
     table = Table(("NAME", "REQUEST", "USAGE", "LATEST"), rows, droppable=("LATEST",)) if rows else None
     return Result(
         lambda: {"allowed": allowed, "rules": found, "hosts": hosts, "untrusted": untrusted}, table=table, note=notes

@@ -42,7 +42,7 @@ def run(session: Session, options: Options) -> Result[None]:
         os.chdir(resolve_start_directory(options.directory))
     if session.at_terminal:
         keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
-        session.output.note(f"waiting for MCP messages on standard input; press {keys} to exit")
+        session.output.note(f"Waiting for MCP messages on standard input; press {keys} to exit.")
     agent = {} if session.at_terminal else read_agent_environment(session.parent_pid)
     restore_variables(agent)
     server = build_server(

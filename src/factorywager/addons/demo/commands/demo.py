@@ -91,7 +91,7 @@ def run(session: Session, options: Options) -> Result[Demonstrated]:
             "dry_run": options.dry_run,
         },
         text=None if options.dry_run else adapt_program_name(_NEXT_STEPS),
-        note="dry run: no commands were run and nothing was stored" if options.dry_run else (),
+        note="Dry run: no commands were run and nothing was stored." if options.dry_run else (),
     )
 
 

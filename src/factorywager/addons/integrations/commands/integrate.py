@@ -124,31 +124,28 @@ def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> R
     ]
     lines = [escape_text(line) for file in files for line in (file["path"], *file["difference"])]
     if not files:
-        notes = [f"{tool} is already set up"]
+        notes = [f"{tool} is already set up."]
     elif options.undo:
-        done = options.tense(f"restored the {tool} configuration", f"restore the {tool} configuration")
+        done = f"{options.tense('restored', 'restore').capitalize()} the {tool} configuration"
         notes = [
-            f"{done}{', without the credentials named above' if outcome.omitted else ''}; secrets remain in the store"
+            f"{done}{', without the credentials named above' if outcome.omitted else ''}. Secrets remain in the store."
         ]
     elif tool in AGENTS:
-        notes = [f"{options.tense('added', 'add')} the FactoryWager MCP server to this project's {tool} configuration"]
+        added = options.tense("added", "add").capitalize()
+        notes = [f"{added} the FactoryWager MCP server to this project's {tool} configuration."]
+    elif options.dry_run:
+        notes = [f"Would configure {tool} to get its credentials from the store."]
     else:
-        notes = [
-            options.tense(
-                f"{tool} now gets its credentials from the store",
-                f"configure {tool} to get its credentials from the store",
-            )
-        ]
-    notes += [
-        f"{options.tense('moved', 'move')} {escape_text(name)} from plaintext to the store" for name in outcome.stored
-    ]
-    notes += [f"{escape_text(name)} had another value, which its history keeps" for name in outcome.replaced]
-    notes += [f"{options.tense('wrote', 'write')} {escape_text(name)} back in plaintext" for name in outcome.restored]
+        notes = [f"{tool} now gets its credentials from the store."]
+    moved, wrote = options.tense("moved", "move").capitalize(), options.tense("wrote", "write").capitalize()
+    notes += [f"{moved} {escape_text(name)} from plaintext to the store." for name in outcome.stored]
+    notes += [f"{escape_text(name)} had another value, which its history keeps." for name in outcome.replaced]
+    notes += [f"{wrote} {escape_text(name)} back in plaintext." for name in outcome.restored]
     notes += describe_verifications(tool, outcome, options.dry_run)
     if outcome.entry:
         store = f"--store {quote_argument(options.store)} " if options.store else ""
         line = f"fw set {store}--service com.factorywager.helpers {quote_argument(escape_text(outcome.entry))}"
-        notes.append(f"no credentials are stored for it yet; run `{line}`")
+        notes.append(f"No credentials are stored for it yet; run `{line}`.")
     if outcome.advice:
         notes.append(escape_text(outcome.advice))
     return Result(

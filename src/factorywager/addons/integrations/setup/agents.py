@@ -104,7 +104,7 @@ class AgentIntegration:
             new = set_value(text, (self._layout.key, _NAME), self._layout.entry)
         trust = ", trust the project," if self._name in ("codex", "gemini") else ""
         return ToolChange(
-            (new, *texts[1:]), advice=f"restart {self._name} in this project{trust} and approve the new MCP server"
+            (new, *texts[1:]), advice=f"Restart {self._name} in this project{trust} and approve the new MCP server."
         )
 
     def revert(

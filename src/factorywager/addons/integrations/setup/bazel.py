@@ -40,7 +40,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         text = append_block(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
     host = places[0].removeprefix("https://").rstrip("/") if places else ""
     entry = entry_name("bazel", f"https://{host}") if host and "*" not in host else None
-    advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`"
+    advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`."
     return ToolChange((text,), entry=entry, advice=advice if replaced else None)
 
 

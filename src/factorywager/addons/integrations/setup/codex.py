@@ -91,7 +91,7 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     new = text
     for at in sorted(insertions, reverse=True):
         new = new[:at] + _match_newlines(insertions[at], text) + new[at:]
-    return ToolChange((new,), advice="the existing entry was out of date; restart codex in this project")
+    return ToolChange((new,), advice="The existing entry was out of date; restart codex in this project.")
 
 
 def _format_settings(settings: Mapping[str, object]) -> str:

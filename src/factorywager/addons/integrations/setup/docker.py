@@ -62,7 +62,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if added and document.get("credsStore") not in (None, "", _OWN):
         advice = (
             f"docker no longer uses {document['credsStore']} (credsStore) for {', '.join(added)}. If you were "
-            f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`"
+            f"logged in, run `docker login` again for each registry. To undo this, run `fw integrate docker --undo`."
         )
     document["credHelpers"] = helpers
     return ToolChange((format_json_like(document, texts[0]),), values, advice=advice)

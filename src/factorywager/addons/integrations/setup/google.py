@@ -31,7 +31,7 @@ SETTING: Final = re.compile(r"factorywager[^\n]* helper google")
 
 _FORMER: Final = "factorywager_former_source"  # for the undo; Google's libraries ignore keys that they do not know
 _TIMEOUT_MS: Final = 30_000  # milliseconds; google-auth allows from 5 to 120 seconds
-_ADVICE: Final = "set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-auth will not run the credential helper"
+_ADVICE: Final = "Set GOOGLE_EXTERNAL_ACCOUNT_ALLOW_EXECUTABLES=1, or google-auth will not run the credential helper."
 
 
 def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence[str]:

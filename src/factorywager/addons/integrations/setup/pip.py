@@ -56,7 +56,7 @@ _HINT: Final = (
 )
 _ADVICE: Final = (
     "pip no longer uses the Python `keyring` package or its plugins. To copy a password from there, run "
-    "`factorywager-keyring set HOST USER`. To undo this, run `fw integrate pip --undo`"
+    "`factorywager-keyring set HOST USER`. To undo this, run `fw integrate pip --undo`."
 )
 _OTHER: Final = re.compile(r"^keyring[-_]provider\s*[=:]\s*(.*?)\s*$", re.MULTILINE)
 

@@ -33,7 +33,7 @@ _BLOCK: Final = (
 _PLAIN_ON_WINDOWS: Final = re.compile(r"[\w:/.~@+-]+")  # the same for cmd.exe
 _WINDOWS_ADVICE: Final = (
     "ssh needs a running agent. The Windows ssh-agent service is disabled by default, and keeps "
-    "a key until you remove it with `ssh-add -d`"
+    "a key until you remove it with `ssh-add -d`."
 )
 
 

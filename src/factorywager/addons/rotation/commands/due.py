@@ -62,7 +62,7 @@ def show_plan(session: Session) -> Result[RotationsShown]:
     return Result(
         lambda: cast("RotationsShown", document),
         table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows) if rows else None,
-        note=() if rows else "no secret in this project has a rotation schedule or driver",
+        note=() if rows else "No secret in this project has a rotation schedule or driver.",
     )
 
 
@@ -86,12 +86,12 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
         skipped = [each for each in unfinished if _is_protected(session, each.items[0].service, each.items[0].names)]
         unfinished = [each for each in unfinished if each not in skipped]
     if dry_run:
-        notes = [f"would resume the rotation of {label_secret(session, each.items[0].ref)}" for each in unfinished]
-        notes += [f"would rotate {each.variable}" for each in wanted if each.person is None]
+        notes = [f"Would resume the rotation of {label_secret(session, each.items[0].ref)}." for each in unfinished]
+        notes += [f"Would rotate {each.variable}." for each in wanted if each.person is None]
         return build_rotations_result(
             session,
             [],
-            notes or "no secrets are due for rotation; nothing would change",
+            notes or "No secrets are due for rotation; nothing would change.",
             status=_warn_needs_attention(session, wanted, skipped),
         )
     result = resume_rotations(session, rotations, unfinished, ended=leaked)
@@ -109,7 +109,7 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
             warn_if_hidden(session, each.task.ref)
     status = _warn_needs_attention(session, wanted, skipped)
     return build_rotations_result(
-        session, done, notes or "no secrets are due for rotation", status=status, failure=failure
+        session, done, notes or "No secrets are due for rotation.", status=status, failure=failure
     )
 
 

@@ -37,8 +37,8 @@ _CLEAN_FIRST: Final = (
     "steals the new values too"
 )
 _AFTERWARDS: Final = (
-    "this covers only {store}; also replace what `fw checkup` finds in files, the secrets in team files and other "
-    "stores (--store), and your browser sessions"
+    "This covers only {store}; also replace what `fw checkup` finds in files, the secrets in team files and other "
+    "stores (--store), and your browser sessions."
 )
 _STEP_LABELS: Final = {"replace": "to replace", "revoke": "to revoke", "done": "done", "ignored": "not a secret"}
 
@@ -80,7 +80,7 @@ class IncidentRotation:
             self._resume_rotations()
             self._work()
         except CanceledError:
-            session.output.note("stopped; your progress is saved")
+            session.output.note("Stopped; your progress is saved.")
         steps = self._read_steps()
         session.run(self._checklist.finish([ref for ref, step in steps.items() if step == "done"]))
         return self._report(steps, has_run=True)
@@ -128,7 +128,7 @@ class IncidentRotation:
             title = f"[{number}/{len(left)}] {escape(label_secret(session, ref))}"
             try:
                 if steps[ref] == "revoke" or ref in replaced:
-                    session.output.note(f"{title}: its old value is not revoked yet")
+                    session.output.note(f"{title}: its old value is not revoked yet.")
                 elif (task := self._choose(ref, title)) is None:
                     continue
                 else:
@@ -187,15 +187,15 @@ class IncidentRotation:
             )
             for ref, step in steps.items()
         ]
-        notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done"]
+        notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done."]
         if not steps:
-            notes = ["no checklist to resume" if self._options.resume else "no secrets to rotate"]
+            notes = ["No checklist to resume." if self._options.resume else "No secrets to rotate."]
         elif not left:
-            notes[0] += "" if has_run else "; for a new incident, add --force"
+            notes[0] += "" if has_run else " For a new incident, add --force."
         elif session.at_terminal or has_run or session.dry_run:
-            notes[0] += "; run this command again in a terminal to continue" if has_run else "; nothing was changed"
+            notes[0] += " Run this command again in a terminal to continue." if has_run else " Nothing was changed."
         else:
-            notes[0] += "; nothing was changed: run this in a terminal, or add --yes to rotate what needs no input"
+            notes[0] += " Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."
         for text in self._describe_hosts():
             session.output.warning(text)
         return Result(

@@ -96,18 +96,18 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
     (rotated,) = journal.items
     name = label_secret(session, rotated.ref)
     if journal.stage is Stage.UNDOING:
-        return f"restored the old value of {name}"
+        return f"Restored the old value of {name}."
     if journal.stage is Stage.DONE:
-        done = f"rotated {name} (store: {session.store})"
+        done = f"Rotated {name} (store: {session.store})."
         if remind and rotated.driver == "by-hand" and "check" not in rotated.options:  # the issuer could not be asked
             page = rotated.options.get("page")
             return (
-                f"{done}; the old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}"
+                f"{done} The old value stays valid until you revoke it {f'at {page}' if page else 'with its issuer'}."
             )
         return done
     until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
     resume = f"{rotated.command('--resume')}{session.store_option}"
-    return f"the rotation of {name} is waiting; run `{resume}` {until} to finish it"
+    return f"The rotation of {name} is waiting; run `{resume}` {until} to finish it."
 
 
 def build_rotations_result(

@@ -55,7 +55,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
             raise session.operations.missing(ref)
         rotate = f"to replace the current value, run `fw rotate {format_command_argument(session, ref)} --leaked`"
         return _build_result(
-            session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}"
+            session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}."
         )
     if not options.dry_run and (other := find_other_copies(session)) is not None:
         other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
@@ -67,10 +67,10 @@ def run(session: Session, options: Options) -> Result[Revoked]:
             _confirm_revoked(session, ref, how, notes)
         revoking.mark_revoked(session, ref, left)
     if left:
-        noted = "would mark" if options.dry_run else "noted"
+        marked = "Would mark" if options.dry_run else "Marked"
         notes.append(
-            f"{noted} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores "
-            "revoked values)"
+            f"{marked} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked (`fw scan` ignores "
+            "revoked values)."
         )
     return _build_result(session, ref, len(old), notes)
 
@@ -78,13 +78,16 @@ def run(session: Session, options: Options) -> Result[Revoked]:
 def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
     if options.dry_run:
         return _build_result(
-            session, ref, 0, f"would mark the old values of {label_secret(session, ref)} as valid again"
+            session, ref, 0, f"Would mark the old values of {label_secret(session, ref)} as valid again."
         )
     number = session.run(leaks.undo_revocation(session.operations, ref))
     if not number:
         raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
     return _build_result(
-        session, ref, 0, f"`fw scan` will search for {_format_old_values(number)} of {label_secret(session, ref)} again"
+        session,
+        ref,
+        0,
+        f"`fw scan` will search for {_format_old_values(number)} of {label_secret(session, ref)} again.",
     )
 
 

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
+from ....cli.output import format_sentence
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument
 from ....cli.secrets.team_changes import find_other_copies
@@ -132,8 +133,8 @@ class _TokenRevoker:
         is_ambiguous = self._at is not None and len({each.interface.issuer for each in issued}) > 1
         if is_ambiguous:
             self.notes.append(
-                "the old value contains tokens from several issuers, so you must confirm each token before it is sent "
-                "to the --at server"
+                "The old value contains tokens from several issuers, so you must confirm each token before it is sent "
+                "to the --at server."
             )
         name = escape_text(label_secret(self._session, self._ref))
         revoked: list[Secret] = []
@@ -165,7 +166,7 @@ class _TokenRevoker:
         if side_effect and (yes or session.dry_run):
             session.output.warning(side_effect)
         if session.dry_run:
-            self.notes.append(f"would send {what} to {issued.at} for {issuer} to revoke")
+            self.notes.append(f"Would send {what} to {issued.at} for {issuer} to revoke.")
             return True
         question = f"{side_effect} Send {what} to {issued.at} so that {issuer} revokes it?".lstrip()
         if not yes and not (session.at_terminal and session.prompts.confirm(question)):
@@ -174,14 +175,14 @@ class _TokenRevoker:
             self.holders |= dict.fromkeys(holders)
             return False
         if session.run(revocation.revoke(session.operations, issued)):
-            self.notes.append(f"{issuer} revoked {what}")
+            self.notes.append(f"{issuer} revoked {what}.")
             return True
         if reasons := issued.interface.forbidden:
-            self.notes.append(f"{issued.at} did not revoke {what}: {reasons}")
+            self.notes.append(f"{issued.at} did not revoke {what}: {reasons}.")
             return False
         self.notes.append(
             f"{issued.at} does not recognize {what}: it is already revoked, or was issued by another server (use --at "
-            f"URL)"
+            f"URL)."
         )
         return False
 
@@ -205,11 +206,11 @@ def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
     try:
         notes, left, how = revoke_at_issuer(session, ref, old, at)
     except FactoryWagerError as error:
-        notes, left, how = [error.message], old, ""
+        notes, left, how = [format_sentence(error.message)], old, ""
     if left:
         then = f"{how} Then run" if how else "To try again, run"
         notes.append(
-            f"the old value stays valid until it is revoked. {then} "
-            f"`fw secret revoke {format_command_argument(session, ref)}`"
+            f"The old value stays valid until it is revoked. {then} "
+            f"`fw secret revoke {format_command_argument(session, ref)}`."
         )
     return notes

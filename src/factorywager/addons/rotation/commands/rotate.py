@@ -207,9 +207,9 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
     warn_of_copies(session, rotations, task)
     if options.dry_run:
         accepted = session.run(rotations.check_writable(task))
-        note = f"would rotate {label_secret(session, task.ref)} (store: {session.store})"
+        note = f"Would rotate {label_secret(session, task.ref)} (store: {session.store})"
         return build_rotations_result(
-            session, [], note if accepted else f"{note}; the target already rejects its current value"
+            session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
     with _update_copies(session), warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
@@ -320,14 +320,14 @@ def _manage_existing(session: Session, options: Options, rotations: Rotations) -
         if journal.items[0].service in services and (names is None or not names.isdisjoint(journal.items[0].names))
     ]
     if options.status:
-        note = () if found else "no rotations in progress, and none to undo"
+        note = () if found else "No rotations in progress, and none to undo."
         return build_rotations_result(session, found, note, listed=True)
     if options.resume:
         from .due import resume_rotations
 
         found = [journal for journal in found if journal.unfinished]
         if options.dry_run or not found:
-            note = f"would resume {format_count(len(found), 'rotation')}" if found else "no rotations to resume"
+            note = f"Would resume {format_count(len(found), 'rotation')}." if found else "No rotations to resume."
             return build_rotations_result(session, found, note)
         return resume_rotations(session, rotations, found, waits=not options.no_wait, force=options.force)
     if not found:
@@ -336,11 +336,11 @@ def _manage_existing(session: Session, options: Options, rotations: Rotations) -
     name = label_secret(session, journal.items[0].ref)
     if options.dry_run:
         session.run(rotations.check_undo(journal, force=options.force))
-        return build_rotations_result(session, [journal], f"would undo the rotation of {name}")
+        return build_rotations_result(session, [journal], f"Would undo the rotation of {name}.")
     is_back = session.run(rotations.undo(journal, force=options.force))
     note = (
-        f"restored the old value of {name}"
+        f"Restored the old value of {name}."
         if is_back
-        else f"canceled the rotation of {name} and kept the newer value that was stored after it started"
+        else f"Canceled the rotation of {name} and kept the newer value that was stored after it started."
     )
     return build_rotations_result(session, [journal], note, state="undone")

@@ -111,7 +111,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
             "line": line,
             "dry_run": options.dry_run,
         },
-        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}",
+        note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}.",
     )
 
 

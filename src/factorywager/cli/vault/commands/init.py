@@ -46,5 +46,5 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     mode = Mode(options.mode) if options.mode else session.make_vault(session.settings).access.keys.pin.mode()
     status = session.run(current.vault(session).init(mode, make_passphrase_prompt(session)))
     return make_status_result(
-        status, f"{options.tense('created', 'create')} a vault in {status.path} (key mode: {mode})"
+        status, f"{options.tense('created', 'create').capitalize()} a vault in {status.path} (key mode: {mode})."
     )

@@ -49,8 +49,8 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
         session.output.warning(line)
     return make_status_result(
         status,
-        f"{options.tense('rekeyed', 'rekey')} the vault in {status.path} (key mode: {new_mode}); earlier copies of the "
-        f"vault still need the old key",
+        f"{options.tense('rekeyed', 'rekey').capitalize()} the vault in {status.path} (key mode: {new_mode}). "
+        "Earlier copies of the vault still need the old key.",
     )
 
 

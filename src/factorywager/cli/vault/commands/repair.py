@@ -52,11 +52,11 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
             hint = "run `fw store repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
     entries = format_count(result.entries, "secret")
-    answer = f"would recover {entries}" if options.dry_run else f"the vault has {entries} intact"
+    answer = f"Would recover {entries}." if options.dry_run else f"The vault has {entries} intact."
     if not repairs_vault:
-        answer = f"no vault found; {'some run records are unreadable' if lines else 'all run records are intact'}"
+        answer = f"No vault found; {'some run records are unreadable' if lines else 'all run records are intact'}."
     if result.damaged_folder:
-        answer += f"; the damaged files were moved to {result.damaged_folder}"
+        answer += f" The damaged files were moved to {result.damaged_folder}."
     return Result(
         lambda: _document(result, records, dry_run=options.dry_run),
         answer=answer,

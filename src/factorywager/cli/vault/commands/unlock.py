@@ -33,4 +33,6 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     status = session.run(current.vault(session).unlock(options.span))
     if not options.dry_run:
         mark_change()  # a shell's hook could not read the project's values before
-    return make_status_result(status, f"{options.tense('unlocked', 'unlock')} the vault for {options.span:,} seconds")
+    return make_status_result(
+        status, f"{options.tense('unlocked', 'unlock').capitalize()} the vault for {options.span:,} seconds."
+    )
