@@ -110,6 +110,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Forwarding: reference/forwarding.md
           - Lease issuers: reference/leases.md
       - Sharing and deployment:
+          - Team files: reference/team.md
           - Sync: reference/sync.md
           - Push: reference/push.md
           - Offline cache: reference/offline.md

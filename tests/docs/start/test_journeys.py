@@ -75,7 +75,8 @@ def test_a_team_of_two_shares_a_project(machine: Machine, tmp_path: Path) -> Non
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
     follow(page["Nina makes a key"], nina)
     shutil.move(tmp_path / "nina" / "nina.pub", tmp_path / "alice" / "shop")
-    assert alice.type("cd shop").status == 0
+    for line in ("cd shop", "fw import --yes"):
+        assert alice.type(line).status == 0
     follow(page["Alice shares the secrets"], alice)
     assert f"port 8000, key {SECRET}\n" in follow(page["Nina starts the app"], nina)
     hers = [text for title, text in page.items() if not title or title.startswith("Nina")]
