@@ -167,7 +167,7 @@ def test_the_user_reads_which_store_is_older(command: CommandLine) -> None:
     do("sync", "apply")
     put_back(vault)
     shown = do("sync", "plan")
-    assert "your store appears to have been restored from a backup" in shown.err
+    assert "Your store appears to have been restored from a backup" in shown.err
     assert b"pull" in shown.out
     do("sync", "apply")
     assert do("get", "--service", "p", "a").out == b"made-up-2\n"

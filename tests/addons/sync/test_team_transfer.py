@@ -103,7 +103,7 @@ def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     assert alice.transfer("pull") == {"API_TOKEN": "update"}
     assert alice.read("vault") == "from-bob"
     assert alice("run -- true").err == ""
-    assert "already in sync" in alice("sync plan").err
+    assert "Already in sync" in alice("sync plan").err
 
 
 @pytest.mark.parametrize(("has_copy", "choice", "kept"), [(True, 0, "from-bob"), (False, 1, "from-alice")])
@@ -233,6 +233,21 @@ def test_the_manifest_s_remote_does_not_redirect_a_push(alice: Member) -> None:
     alice("team push --yes")
     assert alice.read("team") == OLD
     assert alice("list --service elsewhere").out == b""
+
+
+def test_each_app_of_a_monorepo_pushes_its_own_secrets(command: CommandLine) -> None:
+    root = Member(command, command.directory, {})
+    root.git("init")
+    for app in ("api", "web"):
+        (root.clone / app).mkdir()
+        root.append(f"API_TOKEN={app}-{OLD}\n", f"{app}/.env")
+    root("import api/.env web/.env")
+    root("team init alice")
+    assert "in api or in web" in root("team push").err
+    for app in ("api", "web"):
+        member = Member(command, root.clone / app, {})
+        assert member.transfer("push API_TOKEN") == {"API_TOKEN": "add"}
+        assert member.read("team") == f"{app}-{OLD}"
 
 
 def test_an_agent_cannot_push(alice: Member) -> None:

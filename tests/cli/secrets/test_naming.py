@@ -110,12 +110,12 @@ def test_a_project_file_that_is_not_valid_hides_no_mistake(blog: CommandLine) ->
 def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("init").status == 0
     done = command("set", "DATABASE_URL", stdin=b"postgres://made-up")
-    assert "declared DATABASE_URL in factorywager.toml" in done.err
+    assert "Declared DATABASE_URL in factorywager.toml" in done.err
     assert command("run", "--", "printenv", "DATABASE_URL").out == b"postgres://made-up\n"
     assert command("get", "DATABASE_URL").out == command("get", "database-url").out == b"postgres://made-up\n"
     assert "declared" not in command("set", "DATABASE_URL", stdin=b"postgres://new").err.lower()
     done = command("set", "stripe-key", stdin=b"made-up")
-    assert "run `fw project add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
+    assert "Run `fw project add STRIPE_KEY` so that `fw run` passes it to your app" in done.err
     assert command("add", "STRIPE_KEY").status == 0
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
@@ -161,7 +161,7 @@ def test_a_value_is_stored_even_if_the_project_s_file_takes_no_declaration(comma
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
     assert (done.status, "Stored NEW_KEY" in done.err) == (0, True)
-    assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
+    assert "Could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 
 def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: CommandLine) -> None:

@@ -98,5 +98,5 @@ def test_set_does_not_allow_a_manifest_that_somebody_else_changed(shop: CommandL
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
     assert shop("allow").status == 0
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')
-    assert "declared OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
+    assert "Declared OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
     assert shop("run", "@web").status == 4

@@ -99,7 +99,7 @@ def test_an_undeclared_name_has_one_entry_too(shop: CommandLine) -> None:
 
 
 def test_set_declares_a_variable_as_it_was_typed(shop: CommandLine) -> None:
-    assert "declared openai_api_key" in shop("set", "openai_api_key", stdin=b"example-key").err
+    assert "Declared openai_api_key" in shop("set", "openai_api_key", stdin=b"example-key").err
     assert _run(shop, "openai_api_key") == "example-key"
     assert shop("set", "OPENAI_API_KEY", stdin=b"example-new").status == 0
     assert (_run(shop, "openai_api_key"), len(_list_all(shop))) == ("example-new", 2)

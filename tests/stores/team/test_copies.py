@@ -296,7 +296,7 @@ def test_a_change_names_the_sync_remotes(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
         assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw store sync backup` to update it") == 1
-    assert "`fw store sync --dry-run backup` to see" in _succeed(command, "delete", "API_TOKEN").err
+    assert "`fw store sync backup --dry-run` to see" in _succeed(command, "delete", "API_TOKEN").err
 
 
 def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:
@@ -343,7 +343,7 @@ def test_sync_knows_that_a_rotation_made_both_equal(synced: CommandLine, changes
 def test_run_knows_what_sync_found_equal(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", stdin=NEW)
     _pull(synced, NEW)
-    assert "already in sync" in _succeed(synced, "sync", "apply").err
+    assert "Already in sync" in _succeed(synced, "sync", "apply").err
     _pull(synced, OLD)
     assert _read_values(synced) == (OLD, OLD)
 

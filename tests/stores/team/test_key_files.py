@@ -62,7 +62,7 @@ def test_a_member_gets_each_usable_key_of_a_list_and_loses_them_together(command
     assert done.status == 0, done.err
     assert "ssh-keys.txt, line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
     assert "line 5: skipped a key: the RSA key has 8192 bits, but at most 4096 are supported" in done.err
-    assert "added carol with 2 keys" in done.err
+    assert "Added carol with 2 keys" in done.err
     assert "this key already belongs to carol" in command("team", "add", "dave", public).err
     assert command("team", "remove", "bob").status == 0  # which encrypts a new team key to the others
     for key in keys:

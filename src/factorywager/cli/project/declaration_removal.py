@@ -32,9 +32,9 @@ class DeclarationRemoval(NamedTuple):
 
         with keep_permission(self.variable, session.settings.profiles):
             self.change.write(dry_run=session.dry_run)
-        removed = "would remove" if session.dry_run else "removed"
-        rest = f"; also remove its line from {', '.join(self.files)}" if self.files else ""
-        return [f"{removed} {self.variable} from {os.path.relpath(self.change.path)}{rest}"]
+        removed = "Would remove" if session.dry_run else "Removed"
+        rest = f" Also remove its line from {', '.join(self.files)}." if self.files else ""
+        return [f"{removed} {self.variable} from {os.path.relpath(self.change.path)}.{rest}"]
 
 
 def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRemoval:

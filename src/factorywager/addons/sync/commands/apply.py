@@ -65,10 +65,14 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             plan = session.run(syncs.plan(consent))
             rejected = session.run(syncs.check_writable(plan))
             count = sum(change.will_apply and change.name not in rejected for change in plan.changes)
+            table = build_plan_table(plan, rejected)
             return Result(
                 lambda: build_plan_document(session, syncs, plan, failed=rejected, consent=consent),
-                table=build_plan_table(plan, rejected),
-                note=(*list_notes(plan), f"would apply {format_count(count, 'change')}"),
+                table=table,
+                note=(
+                    *list_notes(plan),
+                    f"Would apply {format_count(count, 'change')}." if table else "Already in sync.",
+                ),
                 failure=next(iter(rejected.values()), None),
             )
         outcome = session.run(syncs.apply(consent, seal, agree))
@@ -79,7 +83,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             lambda: document,
             table=build_plan_table(outcome.plan, outcome.failed, shown=done if asks else ()),
             note=(
-                f"applied {format_count(len(done), 'change')}" if document["changes"] else "already in sync",
+                f"Applied {format_count(len(done), 'change')}." if document["changes"] else "Already in sync.",
                 *describe_other_profiles(session, syncs.pairing),
             ),
             status=EXIT_NEEDS_ATTENTION if needs_attention(outcome.plan) else 0,

@@ -175,15 +175,15 @@ def list_notes(plan: ChangePlan) -> tuple[str, ...]:
     """Lines about variables that are stored twice, and about a store that was restored from a copy."""
     duplicate_notes = tuple(
         f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
-        f"right value in {variable}, delete {entry} (both with --service), then run `fw store sync --prune`"
+        f"right value in {variable}, delete {entry} (both with --service), then run `fw store sync --prune`."
         for entry, variable in plan.twins.items()
     )
     if plan.older is None:
         return duplicate_notes
-    who = {"here": "your store appears", "there": "the remote appears", "both": "both stores appear"}[plan.older]
+    who = {"here": "Your store appears", "there": "The remote appears", "both": "Both stores appear"}[plan.older]
     return (
         *duplicate_notes,
-        f"{who} to have been restored from a backup; older values will not overwrite newer ones",
+        f"{who} to have been restored from a backup. Older values will not overwrite newer ones.",
     )
 
 
@@ -197,7 +197,7 @@ def describe_other_profiles(session: Session, remote: SyncRemote) -> list[str]:
         if place.ref and place.operations and place.operations.store is session.operations.store
         if place.resolver.project.directory == project.directory and place.ref.service != remote.here
     }
-    return [f"to sync the secrets in {', '.join(sorted(others))} too, use --profile"] if others else []
+    return [f"To sync the secrets in {', '.join(sorted(others))} too, use --profile."] if others else []
 
 
 def needs_attention(plan: ChangePlan) -> bool:

@@ -37,9 +37,9 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             write_atomically(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
         notes = [*list_notes(plan)]
         if options.save is not None:
-            notes.append(f"{options.tense('wrote', 'write')} {options.save}")
+            notes.append(f"{options.tense('wrote', 'write').capitalize()} {options.save}.")
         elif not document["changes"]:
-            notes.append("already in sync")
+            notes.append("Already in sync.")
         return Result(
             lambda: document,
             table=build_plan_table(plan, {}),

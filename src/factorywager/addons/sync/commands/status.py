@@ -60,5 +60,5 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
     return Result(
         lambda: found,
         table=Table(("REMOTE", "STORE", "SERVICE", "IN SYNC", "LAST SYNC"), rows) if rows else None,
-        note=() if rows else "no remotes are declared in factorywager.toml",
+        note=() if rows else "No remotes are declared in factorywager.toml.",
     )

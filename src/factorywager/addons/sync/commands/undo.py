@@ -31,16 +31,16 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
             begun, names = format_iso_seconds(latest.begun), [syncs.label(item.name) for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
-                note=f"would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
-                f"{', '.join(names)}",
+                note=f"Would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
+                f"{', '.join(names)}.",
             )
         undone = session.run(syncs.undo())
         begun = format_iso_seconds(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
-        notes = [f"undid the sync from {begun}: restored {format_count(len(restored), 'secret')}"]
+        notes = [f"Undid the sync from {begun}: restored {format_count(len(restored), 'secret')}."]
         if left:
-            notes.append(f"skipped because they changed after the sync: {', '.join(map(syncs.label, left))}")
+            notes.append(f"Skipped because they changed after the sync: {', '.join(map(syncs.label, left))}.")
         return Result(
             lambda: {"pairing": name, "begun": begun, "restored": restored, "left": left, "dry_run": False},
             note=notes,

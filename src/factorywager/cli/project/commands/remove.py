@@ -17,7 +17,6 @@ from ....model.shell import quote_argument
 from ....project.delivery import check_declared
 from ....project.inventory import ValueLocation, take_inventory
 from ...options import DryRunOptions, ProjectOptions, argument, parse_new_name
-from ...output import format_sentence
 from ...results import Result
 from ...session import Session
 from .. import current
@@ -39,7 +38,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
         places = [each for each in inventory.places if each.resolver.project.directory == project.directory]
         remaining = [(each.operations.name, each.ref) for each in places if each.operations and each.ref]
         advice = list(dict.fromkeys(_describe_values(session, places)))
-    (note,) = removal.apply(session)
+    notes = removal.apply(session)
     return Result(
         lambda: {
             "name": options.name,
@@ -47,7 +46,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
             "remaining": [{"store": store, "service": ref.service, "name": ref.name} for store, ref in remaining],
             "dry_run": options.dry_run,
         },
-        note=[format_sentence(note), *(advice or ["It has no stored value."])],
+        note=[*notes, *(advice or ["It has no stored value."])],
     )
 
 

@@ -11,6 +11,7 @@ from ....model.ref import entry_name, is_variable
 from ....model.standard_names import variable_for_name
 from ....project.manifest_file import find_nearest_manifest
 from ....project.permission_keeping import keep_permission
+from ...output import format_sentence
 from ...project import current
 from ..naming import find_named_declaration, is_typed_as_variable
 
@@ -64,7 +65,7 @@ class PendingDeclaration(NamedTuple):
         """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
         by_hand = f"run `fw project add {self.variable}` so that `fw run` passes it to your app"
         if self.root is None:
-            return by_hand
+            return format_sentence(by_hand)
         keys = {} if self.entry is None else {"name": self.entry}
         try:
             file = find_nearest_manifest(
@@ -73,8 +74,8 @@ class PendingDeclaration(NamedTuple):
             with keep_permission(self.variable, self.profiles):
                 file.plan_declarations({self.variable: keys}).write(dry_run=dry_run)
         except FactoryWagerError as error:
-            return f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}"
-        return f"{'would declare' if dry_run else 'declared'} {self.variable} in {file.display_path}"
+            return f"Could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}."
+        return f"{'Would declare' if dry_run else 'Declared'} {self.variable} in {file.display_path}."
 
 
 def advise_sharing(session: Session, pending: PendingDeclaration) -> list[str]:

@@ -26,7 +26,6 @@ from ....model import Ref
 from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, InternalOptions, flag, optional
-from ...output import format_sentence
 from ...results import Result
 from ...session import Session
 from ..labels import label_secret
@@ -87,7 +86,7 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     )
     if removal is not None:
         try:
-            result.notes = (*result.notes, *map(format_sentence, removal.apply(session)))
+            result.notes = (*result.notes, *removal.apply(session))
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
     return result

@@ -15,6 +15,7 @@ from ...results import Result
 from ...secrets.naming import list_candidates
 from ...session import Session
 from .. import current
+from .list import label_team_secret
 
 if TYPE_CHECKING:
     from ...documents import Stored
@@ -32,11 +33,12 @@ def run(session: Session, options: Options) -> Result[Stored]:
     candidates = list_candidates(session.switch_store(STORE, team.operations), options.name, reading=False)
     ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
     session.run(team.choose(ref, options.member))
-    notes = [f"{options.tense('kept', 'keep')} {options.member}'s value of {ref}"]
+    label = label_team_secret(session, ref)
+    notes = [f"{options.tense('kept', 'keep').capitalize()} {options.member}'s value of {label}."]
     if ref in status.exposed:
         notes.append(
-            "a removed member may know this value; replace it with `fw rotate --store team "
-            f"{format_ref_arguments(ref)} --leaked`"
+            "A removed member may know this value. Replace it with `fw rotate --store team "
+            f"{format_ref_arguments(ref)} --leaked`."
         )
     return Result(
         lambda: {

@@ -31,7 +31,7 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
     session.run(current_team.team(session).init(name))
-    notes = [f"{options.tense('created', 'create')} a team with {name} as its first member"]
+    notes = [f"{options.tense('created', 'create').capitalize()} a team with {name} as its first member."]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 
 
@@ -49,12 +49,12 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
             Trust().allow(current.load_project(session, session.settings.profiles))
     except NotFoundError:
         if os.path.lexists(".env"):
-            yield "run `fw import --store team` to move the secrets from .env to the team file"
+            yield "Run `fw import --store team` to move the secrets from .env to the team file."
         else:
-            yield "run `fw project init` to create a manifest that uses the team file"
+            yield "Run `fw project init` to create a manifest that uses the team file."
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
-        yield f"could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}"
+        yield f"Could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}."
     else:
-        yield f"{options.tense('updated', 'update')} {changed} to use the team file"
+        yield f"{options.tense('updated', 'update').capitalize()} {changed} to use the team file."
         if not options.dry_run:
-            yield "to share the project's secrets, run `fw team push`"
+            yield "To share the project's secrets, run `fw team push`."

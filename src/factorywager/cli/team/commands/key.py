@@ -26,5 +26,5 @@ def run(session: Session, options: Options) -> Result[TeamKey]:
     return Result(
         lambda: {"key": key, "dry_run": options.dry_run},
         text=key,
-        note="would generate a key" if key is None else (),
+        note="Would generate a key." if key is None else (),
     )

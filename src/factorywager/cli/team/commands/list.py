@@ -39,17 +39,19 @@ def make_team_result(session: Session, note: str | None = None) -> Result[TeamSh
     rows = [("member", line.names[0], line.at[:10], _shorten_key(key)) for line in team.members for key in line.publics]
     rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
     rows += [
-        ("to rotate", _label_secret(session, ref), "-", "a removed member may know this value") for ref in team.exposed
+        ("to rotate", label_team_secret(session, ref), "-", "a removed member may know this value")
+        for ref in team.exposed
     ]
     rows += [
-        ("conflict", _label_secret(session, ref), "-", f"changed by {' and '.join(by)}") for ref, by in team.conflicts
+        ("conflict", label_team_secret(session, ref), "-", f"changed by {' and '.join(by)}")
+        for ref, by in team.conflicts
     ]
     rows += [("damaged", each, "-", "run `fw team repair` to restore it from git") for each in team.damaged]
     notes = [] if note is None else [note]
     if team.exposed:
         notes.append(_advise_rotation(session, team.exposed))
     if team.conflicts:
-        notes.append("resolve each conflict with `fw team resolve NAME MEMBER`")
+        notes.append("Resolve each conflict with `fw team resolve NAME MEMBER`.")
     table = Table(("STATE", "NAME", "SINCE", "DETAIL"), rows, droppable=("SINCE",))
     return Result(lambda: _document(session, team), table=table, note=notes)
 
@@ -59,10 +61,12 @@ def _advise_rotation(session: Session, refs: Sequence[Ref]) -> str:
     is_declared = team_manifest(session) is not None and all(list_declarations(session, ref) for ref in refs)
     command = f"`fw rotate {'' if is_declared else '--store team '}NAME --leaked`"
     has_profiles = is_declared and any(ref.service != session.service for ref in refs)
-    return f'replace each secret marked "to rotate" with {command}{"; add --profile if needed" if has_profiles else ""}'
+    profile_hint = " Add --profile if needed." if has_profiles else ""
+    return f'Replace each secret marked "to rotate" with {command}.{profile_hint}'
 
 
-def _label_secret(session: Session, ref: Ref) -> str:
+def label_team_secret(session: Session, ref: Ref) -> str:
+    """The name that the user knows: in a project, the variable."""
     return str(ref) if team_manifest(session) is None else label_secret(session, ref)
 
 
