@@ -116,3 +116,11 @@ def test_a_rejected_commit_says_what_to_do(shop: CommandLine) -> None:
     assert "The commit was rejected." in done.err
     assert "`git reset -- FILE`" in done.err
     assert shop.shell(f"git reset -q -- leak.txt && {commit}").status == 0
+
+
+def test_integrate_lists_each_tool_on_one_line(command: CommandLine) -> None:
+    command.env.pop("XDG_CONFIG_HOME", None)
+    head, *rows = _show(command, "integrate", "--list")
+    assert head.split()[0::4] == ["TOOL", "FILE"]
+    assert rows[0].split() == ["git", "no", "~/.gitconfig"]
+    assert f"{command.env['HOME']}/.gitconfig" in command("integrate", "--list").out.decode()

@@ -133,3 +133,9 @@ def _directory(variable: str, home_subdir: str, macos_subdir: str, environment: 
         if not base.startswith("/"):
             base = home and f"{home}/{home_subdir}"
     return base and f"{base}{os.sep}factorywager"
+
+
+def shorten_path(path: str) -> str:
+    """A path for people, with ``~`` for the home directory."""
+    home = (user_home() or "").rstrip(os.sep)
+    return "~" + path[len(home) :] if home and (path + os.sep).startswith(home + os.sep) else path

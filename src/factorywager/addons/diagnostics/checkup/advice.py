@@ -18,12 +18,13 @@ from ....errors import DeadlineError, FactoryWagerError
 from ....flow import Deadline, Flow, blocking
 from ....formats import registry
 from ....migration.importing.finding import is_home
+from ....model.home import shorten_path
 from ....model.ref import Ref
 from ....model.shell import chain_commands, quote_argument
 from ....project.location import USUAL_DOTENV
 from ....system.files.modes import ignores_modes
 from .dry_runs import FixPlanner, FixPreview, slugify_path
-from .findings import Exposure, ExposureFix, shorten_path
+from .findings import Exposure, ExposureFix
 
 _DRY_RUN_TIMEOUT: Final = 5.0  # for the dry runs of imports; later projects get their command without one
 _INTEGRATED: Final = frozenset({"npm", "aws", "git", "docker", "cargo", "kubectl", "terraform", "pip", "uv"})

@@ -23,6 +23,7 @@ from ....migration.mcp.tokens import find_tokens
 from ....migration.mcp.wrapping import McpLauncher
 from ....migration.migrations import MigrationJob
 from ....migration.selection import MigrationSelection, select_values
+from ....model.home import shorten_path
 from ....model.ref import HELPERS, Ref
 from ....model.reference import Reference
 from ....model.settings import DEFAULT_SERVICE
@@ -35,7 +36,7 @@ from ....system.processes import Command, RunProcess, find_program, require_in_p
 from ...integrations import registry
 from ...integrations.setup import npm
 from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, tool_paths
-from .findings import Exposure, shorten_path
+from .findings import Exposure
 from .locations import CredentialFile, list_locations
 from .reading import examine_file
 

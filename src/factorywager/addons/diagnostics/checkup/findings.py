@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import os
 from typing import Literal, NamedTuple, TypeAlias
-
-from ....model.home import user_home
 
 # In the order of the table.
 ExposureKind: TypeAlias = Literal["dotenv", "mcp", "login", "shell", "text", "ssh-key", "environment", "store"]
@@ -57,9 +54,3 @@ class CheckupGap(NamedTuple):
 
     where: str
     why: str
-
-
-def shorten_path(path: str) -> str:
-    """A path for people, with ``~`` for the home directory."""
-    home = (user_home() or "").rstrip(os.sep)
-    return "~" + path[len(home) :] if home and (path + os.sep).startswith(home + os.sep) else path

@@ -27,13 +27,13 @@ from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
 from ....cli.terminal.progress import make_scan_progress
 from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.home import user_home
+from ....model.home import shorten_path, user_home
 from ....model.plurals import format_count
 from ....model.ref import describe_store, escape_text
 from ....model.settings import has_display
 from ....system.terminal.width import display_width, terminal_width, wrap_lines
 from ..checkup.advice import MANUAL_PREFIX, list_fixes
-from ..checkup.findings import CheckupGap, Exposure, ExposureFix, shorten_path
+from ..checkup.findings import CheckupGap, Exposure, ExposureFix
 from ..checkup.reading import examine_environment
 from ..checkup.scope import NOT_SEARCHED
 from ..checkup.search import search_files

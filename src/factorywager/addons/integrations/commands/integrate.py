@@ -16,11 +16,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, flag, optional, remaining
+from ....cli.output import STDOUT
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model.credential_request import INTEGRATION_TOOLS
+from ....model.home import shorten_path
 from ....model.ref import escape_text
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
@@ -186,7 +188,8 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
         except FactoryWagerError as error:
             session.output.warning(f"{error.message}; {error.hint}" if error.hint else error.message)
             found = [each._replace(startable=False) if each.tool in AGENTS else each for each in found]
-    rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), each.path) for each in found]
+    show = shorten_path if os.isatty(STDOUT) else str
+    rows = [(each.tool, _describe_state(each.tool, each.integrated, each.startable), show(each.path)) for each in found]
     return Result(lambda: [each._asdict() for each in found], table=Table(("TOOL", "USES THE STORE", "FILE"), rows))  # type: ignore[misc]
 
 
