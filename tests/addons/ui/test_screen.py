@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+from contextlib import closing
 from datetime import timedelta
 from pathlib import Path
 
@@ -13,18 +14,22 @@ pytest.importorskip("textual", reason="the extra `ui` is not installed")
 from textual import events
 from textual.pilot import Pilot
 
+from factorywager.addons.diagnostics.overview.overview import Overview
 from factorywager.addons.ui.app import OverviewApp
 from factorywager.addons.ui.child_command import ChildCommand
 from factorywager.addons.ui.commands.ui import Options
 from factorywager.addons.ui.lists import RowList
 from factorywager.addons.ui.panel import PanelInput
 from factorywager.addons.ui.panes import render_summary
+from factorywager.addons.ui.rows import build_entry_rows
 from factorywager.addons.ui.source import OverviewSource
 from factorywager.addons.ui.value import ValueView
 from factorywager.blocking import Secrets
 from factorywager.errors import LockedError
 from factorywager.model import Info, Ref
+from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
+from harness import protection
 from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 from harness.screen import VALUE, driven, screen, text_of, until
@@ -282,3 +287,19 @@ def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pyte
             await until(pilot, lambda: "1 secret in secret-service" in text_of(app))
 
         driven(app, test)
+
+
+def test_a_protected_secret_is_marked(command: CommandLine) -> None:
+    for name in ("guarded", "plain"):
+        assert command("set", name, stdin=b"example value").status == 0
+    with closing(VaultStore()) as store:
+        protection.protect(store, "com.factorywager.cli", "guarded", "example value")
+    source = OverviewSource(Options())
+    shown: list[Overview] = []
+    try:
+        source.gather(shown.append, anew=False)
+    finally:
+        source.close()
+    lines = ["".join(text for text, _ in row.fit(78)) for row in build_entry_rows(shown[-1], 78)]
+    assert [line.split()[0] for line in lines if "(protected)" in line] == ["guarded"]
+    assert any("plain" in line for line in lines)

@@ -140,7 +140,13 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
         if is_wanted(each.ref) and (each.ref not in first or each.why is AttentionReason.LEAKED):
             first[each.ref] = each
     infos = [info for info in overview.entries if is_wanted(Ref(info.service, info.name))]
-    names = [*map(overview.get_label, first), *(overview.get_name(Ref(each.service, each.name)) for each in infos)]
+    names = [
+        *(_mark_protected(overview, ref, overview.get_label(ref)) for ref in first),
+        *(
+            _mark_protected(overview, ref, overview.get_name(ref))
+            for ref in (Ref(each.service, each.name) for each in infos)
+        ),
+    ]
     max_width = max(8, min(width // 2, width - 2 - _GAP - sum(wide for _, wide in _COLUMNS)))
     column = _GAP + max([8, *(wide for name in set(names) if (wide := width_of(escape_text(name))) <= max_width)])
     sections = []
@@ -156,7 +162,9 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
         for info in found:
             ref = Ref(info.service, info.name)
             cells = partial(_cells, overview, info, width - 2 - column)
-            rows += _name_rows(ref, _NO_MARK, overview.get_name(ref), [cells], column, width)
+            rows += _name_rows(
+                ref, _NO_MARK, _mark_protected(overview, ref, overview.get_name(ref)), [cells], column, width
+            )
         sections.append(rows)
     missing = [name for name in overview.missing if fold_text(text) in fold_text(name)]
     if missing and service in (ALL_SERVICES, *overview.services):
@@ -166,6 +174,10 @@ def build_entry_rows(overview: Overview, width: int, service: str = ALL_SERVICES
         empty = "No matches. Press Esc to clear the filter." if text else "No secrets yet. Press + to add one."
         return _wrap_row(None, _NO_MARK, (empty, Tone.QUIET), width)
     return [row for section in sections for row in (ListRow(None, ()), *section)][1:]
+
+
+def _mark_protected(overview: Overview, ref: Ref, name: str) -> str:
+    return f"{name} (protected)" if ref in overview.protected else name
 
 
 def _by_service(
@@ -215,7 +227,8 @@ def _attention_rows(overview: Overview, item: AttentionItem, column: int, width:
     mark = MARKS[item.why]
     reason = item.detail.partition("; ")[0] if item.why is AttentionReason.DIFFERS else split_fix(item)[0]
     lines = [partial(tuple, [(line, mark[1], 0)]) for line in wrap_text(reason, width - 2 - column)]
-    return _name_rows(item.ref, mark, overview.get_label(item.ref), lines, column, width)
+    name = _mark_protected(overview, item.ref, overview.get_label(item.ref))
+    return _name_rows(item.ref, mark, name, lines, column, width)
 
 
 def _cells(overview: Overview, info: Info, width: int) -> Cells:

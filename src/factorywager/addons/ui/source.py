@@ -65,6 +65,7 @@ class OverviewSource:
             found = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
             found.record_failure("the manifest", error)
         parts = list(found.list_steps())
+        parts.insert(2, ("protected secrets", found.load_protected()))  # after the entries and the project
         for name, part in parts:
             try:
                 session.run(part)

@@ -99,6 +99,17 @@ class OverviewBuilder:
         yield "plaintext copies", self._scan_for_copies()
         yield "usage", self._load_usage()
 
+    def load_protected(self) -> Flow[None]:
+        """Find the protected secrets.  This is not one of `list_steps`, because only the terminal UI lists them."""
+        from ....cli.secrets.protected_entries import find_protected_refs, has_protection_key
+
+        operations = self.subject.operations.internally("hint")
+        operations.interactive = False
+        if self.overview.entries and (yield from has_protection_key(operations)):
+            self._add(
+                protected=(yield from find_protected_refs(operations, (each.service for each in self._list_own())))
+            )
+
     def record_failure(self, part: str, error: FactoryWagerError) -> None:
         """Note that a part has failed."""
         self._add_unknown(f"could not check {part}: {error}")

@@ -51,6 +51,7 @@ class OverviewFields(NamedTuple):
         spared: the path of a backup with entries that have vanished since.
         unsaved: the number of entries that changed since, or of all without a backup.
         variables: the project's variable of each entry that has one.
+        protected: the secrets that need a passphrase or a hardware key; see `OverviewBuilder.load_protected`.
         missing: variables that the project requires and that no source has.
         failures: sources that could not be read, each with the reason.
         warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
@@ -83,6 +84,7 @@ class OverviewFields(NamedTuple):
     spared: str | None = None
     unsaved: int = 0
     variables: Mapping[Ref, str] = {}
+    protected: Set[Ref] = frozenset()
     missing: Sequence[str] = ()
     failures: Sequence[str] = ()
     warnings: Sequence[str] = ()
