@@ -47,6 +47,7 @@ def test_commands_are_read_with_their_output_and_prompts() -> None:
     ("shown", "continues", "matches"),
     [
         ("token is 1\n  minute old\n", False, True),
+        (f"token is 3 days{' old' * 30}\n", False, False),
         ("key is 3 days old\n", False, False),
         ("token is 3 days old\nwarning\n", False, False),
         ("token is 3 days old\nwarning\n", True, True),

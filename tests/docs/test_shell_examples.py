@@ -177,6 +177,12 @@ def test_every_block_says_what_it_is() -> None:
             assert not [block for block in indented if not block.lstrip().startswith("- ")], page
 
 
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_examples_show_only_what_a_terminal_shows(page: Path) -> None:
+    """No mark for the Enter key, and no ellipsis in place of output. `harness.pages.journey` needs neither."""
+    assert re.findall(r"^.*⏎.*$|^ *…$", page.read_text(), re.M) == []
+
+
 def _command_lines() -> list[object]:
     found = []
     for page in PAGES:

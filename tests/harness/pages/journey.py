@@ -7,7 +7,7 @@ Spaces and line breaks are not compared, because wrapping depends on paths and s
 A prompt appears as it does on the screen: with its answer (``[y/N]: y``), or without if the terminal hides the input
 (``Value for token:``).  HTML comments above a ``console`` block, which readers do not see, allow for differences::
 
-    <!-- varies: 2026-03-02 | ~/shop -->    each of these texts stands for any text
+    <!-- varies: 2026-03-02 | ~/shop -->    each of these texts stands for any short text
     <!-- continues -->                      the last command prints more than the block shows
 """
 
@@ -24,6 +24,7 @@ from ..shell import SIZE, Question, Shell
 README = Path(__file__).parents[3] / "README.md"
 PAGES = README.parent / "docs" / "start"
 _BLOCK = re.compile(r"^((?:<!--.*-->\n+)*)```(\w+)\n((?s:.*?))^```$", re.M)
+_VARYING = ".{1,80}"  # enough for a temporary path, but not for an unexpected paragraph
 _CHOICE = re.compile(r"(.*\[\w+(?:/\w+)+\]:) ?(.*)")
 # Pages show a machine with a keyring, but most tests use the vault, which announces itself when it is created.
 _NEW_VAULT = re.compile(r"created a vault in [^(]*\([^)]*\)\.? ?", re.I)
@@ -63,11 +64,7 @@ class Command:
         """Its prompts and their answers; ``secret`` answers those that hide the input."""
         found = []
         for line in (self.output or "").splitlines():
-            if line.endswith("⏎"):
-                text, _, answer = line[:-1].rpartition(": ")
-                hidden = not answer and "[" not in text
-                found.append(Question(text.rpartition("…")[2] + ": ", secret if hidden else answer))
-            elif choice := _CHOICE.fullmatch(line):
+            if choice := _CHOICE.fullmatch(line):
                 found.append(Question(f"{choice[1].split()[-1]} ", choice[2]))
             elif _HIDDEN_INPUT.fullmatch(line):
                 found.append(Question(f"{line} ", secret))
@@ -77,9 +74,11 @@ class Command:
         """Whether a terminal has shown what the page says."""
         if self.output is None:
             return True
-        wildcards = "|".join(re.escape(_join_words(text)) for text in (*self.varying, "…"))
-        fixed = re.split(wildcards, _join_words(self.output.replace("⏎", "")))
-        pattern = ".*".join(re.escape(part.strip()) for part in fixed) + (".*" if self.continues else "")
+        pattern = re.escape(_join_words(self.output))
+        if self.varying:
+            texts = (re.escape(re.escape(_join_words(text))) for text in self.varying)
+            pattern = re.sub("|".join(texts), _VARYING, pattern)
+        pattern += ".*" if self.continues else ""
         shown = _join_words(shown)
         return any(re.fullmatch(pattern, text) for text in (shown, _NEW_VAULT.sub("", shown)))
 
