@@ -41,6 +41,10 @@ TOKEN = "sk_live_" + "4eC39HqLyjWDarjtT1zdp7dc"
         ("project run", "run"),
         ("undo", "import --undo"),
         ("unset", "delete"),
+        ("deploy", "push"),
+        ("share", "team push"),
+        ("team invite", "team add"),
+        ("team join", "team key"),
     ],
 )
 def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
@@ -93,7 +97,7 @@ def shop(command: CommandLine) -> CommandLine:
         ("get NOPE", "run `fw list` to see its 1 secret"),
         ("get API_TOKN", "did you mean API_TOKEN?"),
         ("history api-tokn", "did you mean API_TOKEN?"),
-        ("restore moving.age", "to restore a backup file, run `fw vault restore moving.age`"),
+        ("restore moving.age", "to restore a backup file, run `fw store restore moving.age`"),
     ],
 )
 def test_a_missing_secret_is_explained(line: str, hint: str, shop: CommandLine) -> None:
@@ -105,7 +109,7 @@ def test_a_missing_secret_is_explained(line: str, hint: str, shop: CommandLine) 
 @pytest.mark.long
 def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine) -> None:
     done = shop("get", "API_TOKEN", "--version", "9")
-    hint = "run `fw history API_TOKEN` to see its versions"
+    hint = "run `fw secret history API_TOKEN` to see its versions"
     assert (done.status, done.err) == (3, f"error: API_TOKEN has no version 9 (store: vault)\nhint: {hint}\n")
 
 

@@ -28,6 +28,9 @@ _OTHER_NAMES: Final = {
     "import --undo": "undo",
     "run": "x start",
     "team add": "invite",
+    "team key": "join",
+    "team push": "share",
+    "push": "deploy upload",
     "agent run": "broker proxy",
     "run --sandbox": "sandbox",
     "doctor": "config info",
@@ -82,6 +85,8 @@ def _suggest_command(word: str) -> str | None:
 
 def _suggest_subcommand(group: str, word: str) -> str | None:
     members = [name.rpartition(" ")[2] for name in (*SPELLINGS, *sorted(GROUPS)) if name.rpartition(" ")[0] == group]
+    if _SYNONYMS.get(word, "").startswith(f"{group} "):  # `team invite` is not a typo of `team init`
+        return _SYNONYMS[word]
     if (closest := _find_typo(_SUBCOMMAND_SYNONYMS.get(word, word), members)) is not None:
         name = f"{group} {closest}"
         return get_display_name(SPELLINGS.get(name, name))
