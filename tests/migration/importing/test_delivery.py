@@ -178,9 +178,19 @@ def test_without_a_loader_run_passes_the_settings_as_the_weakest_layer(command: 
         "API_KEY": SECRET,
         "PORT": "3000",
         "LEVEL": "mine",
+        "API_URL": "http://localhost",
         "TEXT": "a\nb {{name}}",
     }
+    assert "API_URL" not in run_env(command, env={"NODE_ENV": "production"})
     assert run_env(command, "--only", "PORT") == {"PORT": "3000"}
+
+
+def test_without_a_loader_each_profile_gets_its_own_settings(command: CommandLine) -> None:
+    files = {".env": f"API_KEY={SECRET}\nPORT=3000\n", ".env.production": f"API_KEY={OTHER}\nPORT=80\n"}
+    assert "until you run `fw import .env.production`" in import_files(command, files)
+    assert command("import", ".env.production").status == 0
+    assert run_env(command) == {"API_KEY": SECRET, "PORT": "3000"}
+    assert run_env(command, "--profile", "production") == {"API_KEY": OTHER, "PORT": "80"}
 
 
 def test_a_setting_does_not_override_that_of_an_app_further_down(command: CommandLine) -> None:

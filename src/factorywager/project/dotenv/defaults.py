@@ -12,7 +12,9 @@ from collections import deque
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final
 
+from ...model.shell import quote_argument
 from ...system.files.descriptor import is_link
+from .file_names import parse_mode
 from .forms import find_obstacle, is_store_first
 from .layout import is_searched, read_source
 from .modes import TEST, is_loaded_in, is_test_path
@@ -115,11 +117,14 @@ def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: b
     is_for_tests = (
         applies_to_tests(path, directory) if may_set_defaults(path) else is_loaded_in(path, directory, {TEST})
     )
+    is_mode_file = os.path.dirname(path) == directory and parse_mode(os.path.basename(path)) is not None
+    if is_mode_file and not is_for_tests and path not in (file.path for file in layout.imported):
+        command = f"fw import {quote_argument(os.path.relpath(path))}"
+        return f"{text}; `fw run` overrides that with the stored value until you run `{command}` and select its profile"
     exception = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
     return (
         f"{text}; `fw run` overrides that with the stored value{exception}. To accept this, add the file to "
-        "`hides` under "
-        f"[dotenv] in factorywager.toml"
+        "`hides` under [dotenv] in factorywager.toml"
     )
 
 

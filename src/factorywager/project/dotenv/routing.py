@@ -126,7 +126,8 @@ class VariableRouter:
             is_chosen = (
                 part_file is not None and parse_mode(os.path.basename(part_file.path)) is not None
             )  # with its profile
-            if not is_chosen and layout.find_other_files(part, part_file):
+            others = () if is_chosen else layout.find_other_files(part, part_file)
+            if not all(self._is_unused(layout, file) for file in others):
                 return False
         if not layout.loaders:
             return not self._find_test_setter(layout, name)
@@ -196,6 +197,11 @@ class VariableRouter:
             for file in layout.find_other_files(name, primary)
             if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
         ]
+
+    def _is_unused(self, layout: DotenvLayout, file: DotenvFile) -> bool:
+        """Whether a file such as ``.env.production`` is for another mode, and no loader could select it."""
+        is_own = os.path.dirname(file.path) == layout.table.directory
+        return is_own and file.mode is not None and not layout.loaders and not self.is_loaded(layout, file)
 
     def _list_setters(self, layout: DotenvLayout, name: str) -> list[str]:
         """The files with a default that the plain variable would override."""
