@@ -135,7 +135,9 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
             if name not in known:
                 from .manifest.problem import suggest_similar
 
-                choices = f"choose from: {', '.join(known)}"
+                choices = (
+                    f"choose from: {', '.join(known)}; or create it with `fw import .env.NAME`, or as [profiles.NAME]"
+                )
                 raise ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
         found = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
     problems = list(dict.fromkeys(search.problems))
