@@ -382,3 +382,24 @@ def test_status_reminds_who_has_many_entries(command: CommandLine, key: str) -> 
     assert json.loads(command("status", "--json").out)["backup"]
     os.utime(mark, (mark.stat().st_mtime + 400 * 86_400,) * 2)  # the clock was wrong when that backup was made
     assert said().startswith("10 secrets not backed up")
+
+
+def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) -> None:
+    assert command("set", "token", stdin=b"example").status == 0
+    folder = command.directory / "backups"
+    assert command("store", "backup", "backups/", "--to", key, "--dry-run").status == 0
+    assert not folder.exists()
+    assert command("store", "backup", "backups/", "--to", key, "--keep", "2").status == 0
+    assert [each.suffix for each in folder.iterdir()] == [".age"]
+    assert command("store", "backup", "plain", "--to", key).status == 0
+    assert (command.directory / "plain").is_file()
+    assert command("store", "backup", "plain/", "--to", key).status == 3
+    unmounted = command("store", "backup", "disk/backups/", "--to", key)
+    assert (unmounted.status, "directory not found: disk" in unmounted.err) == (3, True)
+    assert not (command.directory / "disk").exists()
+
+
+def test_the_advice_names_a_sheet_that_is_redirected(command: CommandLine) -> None:
+    assert command("set", "token", stdin=b"example").status == 0
+    assert "Print the recovery sheet and keep it away" in command("store", "backup", "one", "--sheet").err
+    assert "Print the recovery sheets and keep them away" in command("store", "backup", "two", "--split", "2/3").err

@@ -5,7 +5,7 @@ records needed to resume or undo rotations and migrations. It is encrypted with 
 a printable recovery sheet (`--sheet`).
 
 Restore it with `fw store restore`, or open it without FactoryWager using `age --decrypt`. If FILE is a directory, a
-file with the date in its name is created there.
+file with the date in its name is created there. End FILE with a slash to create the directory if it is missing.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from ....model import __version__
 from ....model.home import default_home
 from ....model.plurals import format_count
 from ....stores.provider import is_user_store
+from ....system.files.private import make_directory
 from ....system.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
 from .. import local_backups, retention
 from ..collector import BackupCollector
@@ -87,17 +88,7 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[BackupMade]:
-    is_folder = os.path.isdir(options.file)
-    if not is_folder and (options.keep is not None or options.install_timer is not None):
-        raise NotFoundError(
-            f"directory not found: {options.file}",
-            hint="--keep and --install-timer need an existing directory for the backups",
-        )
-    session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
-    if is_folder and not options.dry_run:
-        local_backups.ensure_identity()
-    path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
-    check_backup_path(path, overwrite=options.force and not is_folder)
+    path, is_folder = _prepare_destination(session, options)
     if options.install_timer is not None:
         return _install_timer(session, options, options.install_timer)
     recipients, sheets = _choose_recipients(session, options)
@@ -138,6 +129,25 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
         )
     document = _build_document(session, options, sheets, collector, file=path, size=size, removed=removed)
     return Result(lambda: document, note=notes, failure=failure)
+
+
+def _prepare_destination(session: Session, options: Options) -> tuple[str, bool]:
+    """Return the path of the new backup, and whether FILE is its directory."""
+    is_new_folder = options.file.endswith(("/", os.sep)) and not os.path.lexists(os.path.dirname(options.file))
+    is_folder = is_new_folder or os.path.isdir(options.file)
+    if not is_folder and (options.keep is not None or options.install_timer is not None):
+        raise NotFoundError(
+            f"directory not found: {options.file}",
+            hint="--keep and --install-timer need a directory; to create it, end its name with a slash",
+        )
+    session.run(session.operations.serving(session.operations.terms()))  # which gives the store its name
+    if is_folder and not options.dry_run:
+        local_backups.ensure_identity()
+    path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
+    check_backup_path(os.path.dirname(path) if is_new_folder else path, overwrite=options.force and not is_folder)
+    if is_new_folder and not options.dry_run:
+        make_directory(os.path.dirname(path))
+    return path, is_folder
 
 
 def _record_backup(session: Session, destination: str) -> None:
@@ -190,8 +200,9 @@ def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipie
     if wants_sheet:
         key, sheets = new_sheets(*(options.split or (1, 1)))
         session.output.stream(adapt_program_name(format_sheets(key, sheets)))
+        what, it = ("the recovery sheets", "them") if len(sheets) > 1 else ("the recovery sheet", "it")
         session.output.note(
-            f"Print this and keep it away from this computer; to use it for later backups, pass --to {key.public}"
+            f"Print {what} and keep {it} away from this computer. To use {it} for later backups, pass --to {key.public}"
         )
         return [key.public], sheets
     return [read_new_passphrase(session)], []
