@@ -29,13 +29,17 @@ def format_verdict_lines(clauses: Iterable[str]) -> list[str]:
 
 
 def is_routine(event: AuditEvent) -> bool:
-    """Whether a successful operation only looked up names, or was an audit command's read of the log's key.
+    """Whether a successful operation only looked up names, or was an audit command's read of the log's key."""
+    return is_own_read(event) or (not event.failed and event.record.op in _LOOKUPS)
+
+
+def is_own_read(event: AuditEvent) -> bool:
+    """Whether an audit command successfully read the log's key.
 
     A record's reason decides nothing here, because any caller can set it with ``--reason``.
     """
     is_audit_command = str(event.record.members.get("by", "")).startswith("audit ")
-    is_own = is_audit_command and is_reserved(event.service) and event.record.op == Verb.GET.name
-    return not event.failed and (event.record.op in _LOOKUPS or is_own)
+    return is_audit_command and is_reserved(event.service) and event.record.op == Verb.GET.name and not event.failed
 
 
 def label_entries(session: Session, event: AuditEvent, pattern: str | None = None) -> str:

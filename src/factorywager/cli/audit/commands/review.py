@@ -19,7 +19,7 @@ from ...output import STDOUT
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..display import label_entries
+from ..display import is_own_read, label_entries
 
 if TYPE_CHECKING:
     from .documents import AuditRemark
@@ -42,9 +42,10 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
     since = time() - _WEEK if options.since is None else options.since
+    events = ((event, trusted) for event, trusted in read_events(session) if not (trusted and is_own_read(event)))
     found = [
         (remark.reason.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
-        for remark in find_unusual_events(read_events(session), since)
+        for remark in find_unusual_events(events, since)
     ]
     rows = [
         (
