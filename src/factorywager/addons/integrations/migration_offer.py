@@ -30,7 +30,7 @@ def set_up_helper(session: Session, tool: str) -> None:
     )
     outcome = session.run(integrations.integrate(tool, ()))
     for changed in outcome.files:
-        for line in (changed.path, *changed.difference()):
+        for line in (changed.path, *changed.difference(punctuate=True)):
             session.output.note(escape_text(line))
     session.output.note(f"{tool} now gets its credentials from the store. To undo: fw integrate {tool} --undo")
     for line in describe_verifications(tool, outcome):

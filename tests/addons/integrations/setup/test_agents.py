@@ -149,7 +149,9 @@ def test_each_project_is_set_up_and_restored_by_itself(
         (file.parent / "factorywager.toml").write_text('[project]\nname = "p"\n')
         file.write_text(_BEFORE)
         monkeypatch.chdir(file.parent)
-        assert '"factorywager": {' in done_by(place, "claude", "--dry-run")
+        shown = done_by(place, "claude", "--dry-run")
+        assert '"factorywager": {' in shown
+        assert shown.count("{") == shown.count("}")
         assert file.read_text() == _BEFORE
         assert "Added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
         assert "claude is already set up" in done_by(place, "claude")

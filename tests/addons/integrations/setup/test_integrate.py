@@ -252,3 +252,11 @@ def test_a_program_that_was_installed_anew_elsewhere_is_found(place: Place) -> N
     assert "runs /gone/factorywager-keyring, which no longer exists" in done.out.decode()
     done_by(place, "pip")
     assert script.read_text() == now
+
+
+@pytest.mark.parametrize("others", [{}, {"other": {"args": ["made-up"]}}])
+def test_added_json_is_shown_with_its_commas_and_brackets(others: dict[str, object]) -> None:
+    added = {"new": {"command": "fw", "args": ["mcp", "--quiet"]}}
+    before, after = (json.dumps({"servers": each}) for each in (others, others | added))
+    shown = "".join(line[1:] for line in format_diff(before, after, punctuate=True) if line[0] == "+")
+    assert json.loads(f"{{{shown}}}") == (added if others else {"servers": added})

@@ -124,7 +124,11 @@ def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> R
     files: list[IntegratedFile] = [
         {"path": each.path, "difference": each.difference(back=options.undo)} for each in outcome.files
     ]
-    lines = [escape_text(line) for file in files for line in (file["path"], *file["difference"])]
+    lines = [
+        escape_text(line)
+        for each in outcome.files
+        for line in (each.path, *each.difference(back=options.undo, punctuate=True))
+    ]
     if not files:
         notes = [f"{tool} is already set up."]
     elif options.undo:

@@ -31,12 +31,16 @@ class ChangedFile(NamedTuple):
     before: bytes | None
     after: bytes | None
 
-    def difference(self, *, back: bool = False) -> list[str]:
+    def difference(self, *, back: bool = False, punctuate: bool = False) -> list[str]:
         """See `difference.format_diff`. For an undo, the restored values are hidden."""
         if is_executable(self.after or self.before):
             return [f"{'+' if self.after else '-'} (a copy of the FactoryWager launcher)"]
         before, after = ((text or b"").decode("utf-8", "replace") for text in (self.before, self.after))
-        return format_diff(after, before, "+-") if back else format_diff(before, after)
+        return (
+            format_diff(after, before, "+-", punctuate=punctuate)
+            if back
+            else format_diff(before, after, punctuate=punctuate)
+        )
 
 
 def plan_change(
