@@ -288,3 +288,9 @@ def test_the_uses_are_bounded_private_and_without_a_value(tmp_path: Path, monkey
         damaged.write(b'["A", "cut off')
     noted.record("used", "A", "b.test")
     assert noted.read_all()[-1].request == "b.test"
+
+
+def test_the_header_above_a_change_is_the_file_s_own(project: CommandLine) -> None:
+    (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n\n[secrets]\nA = {}\nKEY = {}\n')
+    lines = project("agent", "rule", "add", "KEY", "a.test", "--dry-run").err.splitlines()
+    assert lines[:4] == ["factorywager.toml:", "  [secrets]", "- KEY = {}", '+ KEY = { requests = ["a.test"] }']

@@ -42,13 +42,15 @@ class RuleChange(NamedTuple):
 
     @property
     def difference(self) -> list[str]:
-        """The lines that change, for a person, below the name of the file."""
+        """The lines that change, for a person, below the name of the file and the header of their table."""
         from difflib import ndiff
 
         before, after = self.file.text.splitlines(), self.change.after.decode("utf-8-sig").splitlines()
-        changed = [line for line in ndiff(before, after) if line[0] in "+-" and line[1:].strip()]
-        table = f"[{'.'.join((*self.file.parent_tables, *self._place[:-1]))}]"
-        return [f"{self.file.display_path}:", *([] if f"+ {table}" in changed else [f"  {table}"]), *changed]
+        lines = [line for line in ndiff(before, after) if line[1:].strip()]
+        changed = [line for line in lines if line[0] in "+-"]
+        above = lines[: lines.index(changed[0]) + 1] if changed else []
+        headers = [line for line in above if line[2:].lstrip().startswith("[")]
+        return [f"{self.file.display_path}:", *(line for line in headers[-1:] if line not in changed), *changed]
 
     def write(self, selected: Sequence[str]) -> bool:
         """Write the file.  Returns whether the rule counts, because the project is allowed.
