@@ -16,6 +16,8 @@ from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.manifest.policy import is_within_window
+from harness.command_line import CommandLine
+from harness.terminal import at_terminal
 
 _CLI = "com.factorywager.cli"
 _PROJECT = """
@@ -259,3 +261,15 @@ def test_a_person_types_the_secret_within(tmp_path: Path) -> None:
         os.dup2(before, 0)
         os.close(before)
     assert stored(Ref(_CLI, "account")) == '{"user": "bot", "token": "made-up-4712"}'
+
+
+@pytest.mark.external
+def test_the_plan_has_one_line_for_a_secret_at_80_columns(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "local.shop"\n[secrets.SESSION_KEY]\nrotate_after = "30d"\n'
+        'rotate = { driver = "generated" }\n'
+    )
+    assert command("set", "SESSION_KEY", stdin=b"example").status == 0
+    terminal = at_terminal(command, "rotate", "--plan", COLUMNS="80")
+    assert terminal.end() == 0
+    assert re.search(r"SESSION_KEY .* \d{4}-\d\d-\d\d \d\d:\d\d ", terminal.screen), terminal.screen

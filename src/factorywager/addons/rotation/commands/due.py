@@ -61,7 +61,7 @@ def show_plan(session: Session) -> Result[RotationsShown]:
     }
     return Result(
         lambda: cast("RotationsShown", document),
-        table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows) if rows else None,
+        table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows, ("SECRET",)) if rows else None,
         note=() if rows else "No secret in this project has a rotation schedule or driver.",
     )
 
