@@ -408,3 +408,8 @@ def test_get_and_list_look_in_the_project_s_service(
     (tmp_path / "factorywager.toml").write_text('[project]\nname = "shop"\nservice = "local.shop"\n')
     assert (main(["get", "token"]), main(["list", "--names"])) == (0, 0)
     assert capfd.readouterr().out == "made-up\ntoken\n"
+
+
+def test_setup_suggests_the_variable_s_name_where_that_is_enough(project: CommandLine) -> None:
+    _store(project, "port", b"8000")
+    assert "To replace it, run `fw set PORT`." in project("setup", "PORT").err

@@ -22,10 +22,10 @@ from ...cli.options import DryRunOptions, ReadingOptions, flag, remaining
 from ...cli.project import current
 from ...cli.results import Result
 from ...cli.secrets.declaration_rules import find_value_problem
+from ...cli.secrets.naming import format_command, format_command_argument
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
-from ...model.shell import quote_argument
 from ...operations import checked
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
@@ -197,7 +197,12 @@ class _Setup:
             destination = self._resolver.destination(outcome.declaration)
             if destination is not None:
                 ref = self._session.run(destination.choose_replacement_ref(outcome.declaration))
-                words = f"fw set --service {quote_argument(ref.service)} {quote_argument(ref.name)}"
+                store = destination.operations.name
+                words = (
+                    f"fw set {format_command_argument(self._session, ref)}"
+                    if store == self._session.store
+                    else format_command(self._session, "set", store, ref)
+                )
                 self._session.output.note(f"{outcome.name} is already set. To replace it, run `{words}`.")
 
     def set_up_variable(self, outcome: ValueOutcome, number: str) -> None:
