@@ -222,7 +222,8 @@ def test_a_forced_pull_can_be_undone(alice: Member) -> None:
     alice("set API_TOKEN", "mine")
     assert alice.transfer("pull API_TOKEN --force") == {"API_TOKEN": "overwrite"}
     assert alice.read("vault") == OLD
-    alice("store sync --undo")
+    for option in (" --dry-run", ""):
+        assert re.search(r"the sync from \d{4}-\d\d-\d\d \d\d:\d\d[: ]", alice(f"store sync --undo{option}").err)
     assert alice.read("vault") == "mine"
 
 

@@ -5,12 +5,15 @@ This command does not contact the remotes. Use `fw store sync --dry-run` to see 
 
 from __future__ import annotations
 
+import os
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from ....cli.options import ProjectOptions
+from ....cli.output import STDOUT
 from ....cli.results import Result, Table
 from ....cli.session import Session
-from ....cli.times import format_iso_seconds
+from ....cli.times import format_iso_seconds, format_local
 from ..syncer import Syncer
 from .common import list_remotes
 
@@ -53,7 +56,7 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
             each["other"],
             each["service"],
             str(each["in_step"]),
-            each["runs"][-1]["begun"] if each["runs"] else "-",
+            _format_time(each["runs"][-1]["begun"]) if each["runs"] else "-",
         )
         for each in found
     ]
@@ -62,3 +65,8 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
         table=Table(("REMOTE", "STORE", "SERVICE", "IN SYNC", "LAST SYNC"), rows) if rows else None,
         note=() if rows else "No remotes are declared in factorywager.toml.",
     )
+
+
+def _format_time(moment: str) -> str:
+    """Local time on a terminal; scripts may parse the piped table."""
+    return format_local(datetime.fromisoformat(moment)) if os.isatty(STDOUT) else moment

@@ -5,13 +5,14 @@ A sync can be undone for 30 days. Secrets that have changed since then are skipp
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, ProjectOptions, optional
 from ....cli.results import Result
 from ....cli.session import Session
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....cli.times import format_iso_seconds
+from ....cli.times import format_iso_seconds, format_local
 from ....model.plurals import format_count
 from .common import open_sync
 
@@ -31,14 +32,15 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
             begun, names = format_iso_seconds(latest.begun), [syncs.label(item.name) for item in latest.items]
             return Result(
                 lambda: {"pairing": name, "begun": begun, "restored": [], "left": [], "dry_run": True},
-                note=f"Would undo the sync from {begun} and restore {format_count(len(names), 'secret')}: "
-                f"{', '.join(names)}.",
+                note=f"Would undo the sync from {format_local(datetime.fromisoformat(begun))} and restore "
+                f"{format_count(len(names), 'secret')}: {', '.join(names)}.",
             )
         undone = session.run(syncs.undo())
         begun = format_iso_seconds(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
-        notes = [f"Undid the sync from {begun}: restored {format_count(len(restored), 'secret')}."]
+        when = format_local(datetime.fromisoformat(begun))
+        notes = [f"Undid the sync from {when}: restored {format_count(len(restored), 'secret')}."]
         if left:
             notes.append(f"Skipped because they changed after the sync: {', '.join(map(syncs.label, left))}.")
         return Result(

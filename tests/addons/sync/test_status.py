@@ -1,0 +1,23 @@
+"""The time of the last sync is local on a terminal, and ISO 8601 for scripts."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import at_terminal
+
+
+@pytest.mark.external
+def test_only_a_terminal_gets_the_local_time(command: CommandLine) -> None:
+    manifest = '[project]\nname = "p"\n[secrets.KEY]\n[sync.copy]\nstore = "vault"\nservice = "other"\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    for words in (("allow",), ("set", "KEY"), ("store", "sync", "copy")):
+        done = command(*words, stdin=b"example")
+        assert done.status == 0, done.err
+    assert re.search(rb"\dT\d\d:\d\d:\d\d\+00:00", command("store", "sync", "--status").out)
+    terminal = at_terminal(command, "store", "sync", "--status")
+    assert terminal.end() == 0
+    assert re.search(r"\d{4}-\d\d-\d\d \d\d:\d\d\s", terminal.screen), terminal.screen
