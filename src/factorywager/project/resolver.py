@@ -145,27 +145,19 @@ class Resolver:
             return Trust().is_allowed(other)
 
         other = load_project(directory, profiles, self._environment, __version__)
-        return Resolver(
-            other,
-            self.operations,
-            environment=self._environment,
-            timeout=self._timeout,
-            allowed=is_allowed,
-            settings=self._settings,
-        )
+        return self._derive(Resolver, other, self.operations, is_allowed)
 
     def open_with(self, kind: type[Resolver], operations: Operations) -> Resolver:
         """A resolver for the same project that reads through other operations; the caller closes it."""
-        other = kind(
-            self.project,
-            operations,
-            environment=self._environment,
-            timeout=self._timeout,
-            allowed=self.is_allowed,
-            settings=self._settings,
-        )
+        other = self._derive(kind, self.project, operations, self.is_allowed)
         other.dotenv = self.dotenv
         return other
+
+    def _derive(
+        self, kind: type[Resolver], project: Project, operations: Operations, allowed: Callable[[], bool]
+    ) -> Resolver:
+        environment, timeout, settings = self._environment, self._timeout, self._settings
+        return kind(project, operations, environment=environment, timeout=timeout, allowed=allowed, settings=settings)
 
     def open_members(self) -> Iterator[Resolver]:
         """Resolvers for the imported apps below this project's folder; the caller closes each.

@@ -124,7 +124,7 @@ class PushRecords:
             ]
         except (ValueError, KeyError, TypeError, AttributeError):
             raise CorruptError(
-                f"the push record {self._path} is damaged", hint="delete it, then push to each host again with --force"
+                f"the push record {self._path} is damaged", hint="delete it, then run `fw push HOST --force` again"
             ) from None
 
     def save(self, record: PushRecord) -> None:

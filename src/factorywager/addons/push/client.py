@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import PlatformError
-from ...flow import Deadline, blocking
+from ...flow import Deadline
 from ...matching.masked_forms import list_masked_forms
 from ...matching.masker import Masker, PurePythonFinder
 from ...model.settings import PREFIX
@@ -47,12 +47,12 @@ class HostClient:
         self._name = os.path.basename(host.programs[0])
         self._program = self._find_program(root)
 
-    def list_secrets(self) -> Listing | None:
+    def list_secrets(self) -> Flow[Listing | None]:
         """Return the host's secrets; ``None`` if it cannot list them."""
         if (arguments := self._host.build_list_call()) is None:
             return None
         hint = f"check that {self._name} is logged in, and finds your project from {self._directory}"
-        output = self._run(arguments, None, "list the secrets", hint)
+        output = yield from self._run(arguments, None, "list the secrets", hint)
         try:
             start = re.search(rb"^(?:[\[{]|null)", output, re.MULTILINE)  # wrangler may print a notice first
             document, _ = json.JSONDecoder().raw_decode(output[start.start() if start else 0 :].decode())
@@ -62,22 +62,17 @@ class HostClient:
                 f"{self._name} printed a list of secrets that fw cannot read", hint=f"upgrade {self._name} and fw"
             ) from None
 
-    def send(self, call: Call, values: Mapping[str, bytes | None]) -> None:
+    def send(self, call: Call, values: Mapping[str, bytes | None]) -> Flow[None]:
         """Run a call that changes secrets."""
         self._hidden |= {name: values[name] or b"" for name in call.names}
         self._hidden["input"] = call.stdin or b""
         action = f"change {', '.join(call.names)}"
-        self._run(call.arguments, call.stdin, action, "fix the problem, then run the same command again")
+        yield from self._run(call.arguments, call.stdin, action, "fix the problem, then run the same command again")
 
-    def _run(self, arguments: Sequence[str], stdin: bytes | None, action: str, hint: str) -> bytes:
-        def run_process() -> Flow[ProcessResult]:
-            command = Command([self._program, *arguments], self._environment, self._directory)
-            result: ProcessResult = yield RunProcess(
-                command, Deadline(self._timeout), stdin_data=stdin, max_output=_MAX_OUTPUT
-            )
-            return result
-
-        result = blocking.run(run_process())
+    def _run(self, arguments: Sequence[str], stdin: bytes | None, action: str, hint: str) -> Flow[bytes]:
+        command = Command([self._program, *arguments], self._environment, self._directory)
+        deadline = Deadline(self._timeout)
+        result: ProcessResult = yield RunProcess(command, deadline, stdin_data=stdin, max_output=_MAX_OUTPUT)
         if result.status:
             message = self._mask_message(result.errors.encode() if result.errors.strip() else result.output)
             reason = f": {message}" if message else ""

@@ -220,7 +220,8 @@ class ImportReport:
             run = f"{format_run(self._session, apps)} -- {start or 'COMMAND'}"
             yield f"Start your app:      {chain_commands(run, directory=where)}"
             if deployed := self._find_production_files():
-                yield f"Deploy:              fw push (do not upload {join_names(deployed)}; see docs/guides/deploy.md)"
+                yield "Deploy:              fw push (see the Deploy guide)"
+                yield f"                     Do not upload {join_names(deployed)} to a host."
             yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
 
     def _find_production_files(self) -> list[str]:

@@ -1,1 +1,1 @@
-"""The `push` command."""
+"""The `push` command and its plan."""

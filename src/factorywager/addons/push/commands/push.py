@@ -8,6 +8,7 @@ For another host, give a command that reads the value from standard input, with 
 `fw push command --profile production -- railway variable set {name} --stdin`.
 
 Exits with 22 if a secret was skipped. With `--check`, exits with 20 if a host is out of date.
+The Deploy guide is docs/guides/deploy.md.
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ from ....project.pushed_copies import locate_records
 from ....records import keys
 from ....records.fingerprints import Fingerprints
 from ..hosts import HOSTS
-from ..plan import PushRequest
-from ..pushing import Push
+from .plan import PushRequest
+from .pushing import Push
 from .targets import build_record, select_records
 
 if TYPE_CHECKING:

@@ -5,20 +5,20 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
-from ...project.delivery import list_deliverable
-from ...project.local_values import LocalValue, are_comparable, read_local_values
-from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ...project.pushed_copies import open_target
-from ...records.pushes import PushedSecret, PushRecord, PushRecords
-from .client import HostClient
-from .hosts import HOSTS, Listing
+from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
+from ....project.delivery import list_deliverable
+from ....project.local_values import LocalValue, are_comparable, read_local_values
+from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
+from ....project.pushed_copies import open_target
+from ....records.pushes import PushedSecret, PushRecord, PushRecords
+from ..client import HostClient
+from ..hosts import HOSTS, Listing
 from .plan import PushRequest, PushStep, plan_step
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.resolver import Resolver
-    from ...records.fingerprints import Fingerprints
+    from ....cli.session import Session
+    from ....project.resolver import Resolver
+    from ....records.fingerprints import Fingerprints
 
 
 class Push:
@@ -61,7 +61,7 @@ class Push:
             unlock: whether to unlock the protected values that would be sent, so that they can be checked too.
         """
         self._client = HostClient(self.host, self.record.root, self._read_tokens(), self._session.options.timeout)
-        self._listing = self._client.list_secrets()
+        self._listing = self._list_secrets()
         names = self._request.only or [*self._values, *self.record.secrets]
         planned = (
             plan_step(name, self._values.get(name), self.record.secrets.get(name), self._listing, self._request)
@@ -78,7 +78,7 @@ class Push:
 
     def require_unchanged_host(self) -> None:
         """Fail if somebody changed one of the secrets while the user was reading the plan."""
-        before, now = self._listing or {}, self._client.list_secrets() or {}
+        before, now = self._listing or {}, self._list_secrets() or {}
         names = [step.name for step in self.steps if step.is_change]
         if changed := [name for name in names if before.get(name, False) != now.get(name, False)]:
             raise ConflictError(
@@ -104,24 +104,27 @@ class Push:
         try:
             for call in self.host.build_calls(changes):
                 self._session.output.progress(f"pushing to {self.record.label}: {len(sent)} of {len(changes)}")
-                self._client.send(call, changes)
+                self._session.run(self._client.send(call, changes))
                 sent |= {name: changes[name] is None for name in call.names}
                 if self._listing is None:
                     self._record(records, sent, None)
         except BaseException:
             if sent and self._listing is not None:
                 try:
-                    self._record(records, sent, self._client.list_secrets())
+                    self._record(records, sent, self._list_secrets())
                 except FactoryWagerError as error:  # the first failure is the one to report
                     self._session.output.progress(None)
                     self._session.output.warning(f"could not verify {', '.join(sent)}: {error.message}")
             raise
-        self._record(records, sent, self._client.list_secrets() if sent else self._listing)
+        self._record(records, sent, self._list_secrets() if sent else self._listing)
         if unconfirmed := [name for name in sent if name not in self.done]:
             raise PlatformError(
                 f"{self.host.programs[0]} reported success, but the host shows no change to {', '.join(unconfirmed)}",
                 hint="check the secrets on the host, then run the same command again",
             )
+
+    def _list_secrets(self) -> Listing | None:
+        return self._session.run(self._client.list_secrets())
 
     def _record(self, records: PushRecords, sent: dict[str, bool], listing: Listing | None) -> None:
         """Record the changes that the host's new list confirms, and forget the secrets that are gone on both sides."""
