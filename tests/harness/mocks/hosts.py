@@ -20,7 +20,7 @@ from nacl.public import PrivateKey, SealedBox
 
 from ..isolated import Isolated, send_response
 
-TOKEN = "example-login-4Kq8Zr"
+TOKEN = "exampleLogin4Kq8Zr"  # vercel rejects a token with a hyphen
 Response = tuple[int, object]
 
 

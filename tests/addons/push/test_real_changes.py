@@ -1,0 +1,187 @@
+"""Later pushes through the real gh, vercel and wrangler: what is out of date, overwritten or deleted."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import ConflictError
+from harness.command_line import Done
+from harness.deployment import HOSTS, Deployment
+from harness.mocks.hosts import TOKEN, Vercel
+
+pytestmark = pytest.mark.long
+
+VALUES = {"API_KEY": "example-api-key-1", "MAIL_PASSWORD": "example-mail-password-1"}
+NEW, THEIRS = "example-api-key-2", "set-in-the-dashboard"
+
+
+@pytest.fixture(params=HOSTS)
+def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
+    with Deployment(tmp_path, request.param) as machine:
+        machine.create_project(VALUES)
+        yield machine
+
+
+@pytest.fixture
+def pushed(machine: Deployment) -> Deployment:
+    """The machine after its first push."""
+    done = machine.push("--yes")
+    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    machine.host.written.clear()
+    return machine
+
+
+def _read_plan(done: Done) -> dict[str, str]:
+    """Return each secret's action, or the reason if it is skipped."""
+    (target,) = json.loads(done.out)["targets"]
+    return {row["name"]: row["reason"] or row["action"] for row in target["secrets"]}
+
+
+def test_only_a_changed_secret_is_sent_again(pushed: Deployment) -> None:
+    done = pushed.push_again()
+    assert done.status == 0, done.err
+    assert "is up to date" in done.err
+
+    done = pushed.run("fw", "set", "API_KEY", "--profile", "production", stdin=NEW.encode())
+    assert "still has the old value" in done.err
+    done = pushed.push_again("--check", "--json")
+    assert (done.status, _read_plan(done)) == (20, {"API_KEY": "update", "MAIL_PASSWORD": "unchanged"})
+    assert pushed.host.written == []
+
+    assert pushed.push_again("--yes").status == 0
+    assert (pushed.host.written, pushed.host.values) == (["API_KEY"], VALUES | {"API_KEY": NEW})
+    assert pushed.push_again("--check").status == 0
+
+
+@pytest.mark.parametrize("machine", ["github", "vercel"], indirect=True)
+def test_a_change_on_the_host_needs_force(pushed: Deployment) -> None:
+    pushed.host.set_value("API_KEY", THEIRS)
+    assert pushed.push_again("--check").status == 20
+    done = pushed.push("--yes", "--json")
+    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"})
+    assert pushed.host.written == []
+
+    assert pushed.push("--yes", "--force").status == 0
+    assert (pushed.host.written, pushed.host.values) == (["API_KEY"], VALUES)
+    assert pushed.push_again("--check").status == 0
+
+
+@pytest.mark.parametrize("machine", ["cloudflare"], indirect=True)
+def test_force_resends_where_a_change_cannot_be_seen(pushed: Deployment) -> None:
+    pushed.host.set_value("API_KEY", THEIRS)
+    assert pushed.push("--yes", "--force").status == 0
+    assert pushed.host.values == VALUES
+
+
+def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
+    del pushed.host.values["API_KEY"]
+    done = pushed.push_again("--yes", "--json")
+    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"})
+    assert pushed.host.written == []
+
+    assert pushed.push_again("--yes", "--force").status == 0
+    assert pushed.host.values == VALUES
+
+
+def test_nothing_goes_to_a_project_without_the_earlier_secrets(pushed: Deployment) -> None:
+    """This is what the CLI lists when GH_REPO, CLOUDFLARE_ENV or a new `vercel link` points it to another project."""
+    pushed.host.values.clear()
+    pushed.create_project(VALUES | {"ADDED": NEW})
+    done = pushed.push_again("--yes")
+    assert (done.status, pushed.host.written) == (ConflictError.exit_status, []), done.err
+    assert "the same project" in done.err
+
+
+def test_a_first_push_keeps_what_the_host_has(machine: Deployment) -> None:
+    machine.host.set_value("API_KEY", THEIRS)
+    done = machine.push("--yes", "--json")
+    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "exists", "MAIL_PASSWORD": "add"})
+    assert machine.host.values == VALUES | {"API_KEY": THEIRS}
+
+    assert machine.push("--yes", "--force").status == 0
+    assert machine.host.values == VALUES
+
+
+def test_prune_deletes_only_what_was_pushed(pushed: Deployment) -> None:
+    pushed.host.set_value("OTHER", THEIRS)
+    pushed.declare_secrets(["API_KEY"])
+    done = pushed.push("--yes", "--json")
+    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "unchanged", "MAIL_PASSWORD": "removed"})
+    assert pushed.host.written == []
+
+    assert pushed.push("--yes", "--prune").status == 0
+    assert pushed.host.values == {"API_KEY": VALUES["API_KEY"], "OTHER": THEIRS}
+    assert pushed.push_again("--check").status == 0
+
+
+@pytest.mark.parametrize("host", HOSTS)
+def test_an_imported_project_sends_only_its_production_values(tmp_path: Path, host: str) -> None:
+    with Deployment(tmp_path, host) as machine:
+        machine.write_file("shop/package.json", '{"dependencies": {"next": "15"}}')
+        machine.write_file("shop/.env", "API_KEY=development-4f7d2b9c\nSESSION_SECRET=development-1a6e8c3b\n")
+        machine.write_file("shop/.env.production", "API_KEY=production-9b2e7d4a\nREGION=eu\n")
+        machine.check("fw", "import", ".env", ".env.production")
+
+        done = machine.run("fw", "push", host, "--only", "API_KEY", "--yes")
+        assert (done.status, machine.host.written) == (2, [])
+        assert "--profile production" in done.err
+
+        done = machine.push("--yes", "--json")
+        assert (done.status, _read_plan(done)) == (22, {"API_KEY": "add", "SESSION_SECRET": "inherited"})
+        assert machine.host.values == {"API_KEY": "production-9b2e7d4a"}
+
+
+def test_nothing_is_sent_without_consent(machine: Deployment) -> None:
+    done = machine.push("--dry-run", "--json")
+    assert (done.status, _read_plan(done)) == (0, dict.fromkeys(VALUES, "add"))
+    done = machine.push()
+    assert done.status == 2
+    assert "--yes" in done.err
+    assert machine.host.written == []
+
+
+def test_a_push_at_a_terminal_asks_first(machine: Deployment) -> None:
+    """The CLIs prompt and use colour if they get a terminal."""
+    terminal = machine.open_terminal(*machine.build_push_command())
+    terminal.expect("[y/N]")
+    assert machine.host.written == []
+    terminal.type("y\r")
+    assert terminal.end() == 0, terminal.screen
+    assert machine.host.values == VALUES
+
+
+def test_the_projects_own_token_logs_in_and_is_not_pushed(machine: Deployment) -> None:
+    """gh reads GH_TOKEN for github.com and *.ghe.com only, and GH_ENTERPRISE_TOKEN for other servers."""
+    variable = {"github": "GH_ENTERPRISE_TOKEN", "vercel": "VERCEL_TOKEN", "cloudflare": "CLOUDFLARE_API_TOKEN"}
+    machine.login.unlink()
+    machine.create_project(VALUES | {variable[machine.name]: TOKEN})
+    done = machine.push("--yes", env={"GH_HOST": machine.host.domain})
+    assert (done.status, machine.host.values) == (0, VALUES), done.err
+
+
+def test_output_settings_of_the_users_shell_do_not_matter(machine: Deployment) -> None:
+    settings = {"CLICOLOR_FORCE": "1", "FORCE_COLOR": "1", "GH_FORCE_TTY": "1", "WRANGLER_LOG": "error"}
+    done = machine.push("--yes", env=settings)
+    assert (done.status, machine.host.values) == (0, VALUES), done.err
+
+
+@pytest.mark.parametrize("machine", ["vercel"], indirect=True)
+@pytest.mark.parametrize(("environment", "kind"), [("preview", "sensitive"), ("development", "encrypted")])
+def test_vercel_gets_the_chosen_environment(machine: Deployment, environment: str, kind: str) -> None:
+    assert isinstance(machine.host, Vercel)
+    machine.host.environment = environment
+    done = machine.push("--yes", "--environment", environment)
+    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert machine.host.types == dict.fromkeys(VALUES, kind)
+
+
+@pytest.mark.parametrize("machine", ["github"], indirect=True)
+def test_arguments_select_the_repository(machine: Deployment) -> None:
+    machine.check("git", "remote", "remove", "origin")
+    done = machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shop")
+    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert machine.push_again("--check").status == 0

@@ -1,0 +1,120 @@
+"""Pushes that fail with the real gh, vercel and wrangler: the error says why, and the next push finishes the work."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import subprocess
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import PlatformError
+from harness.command_line import Done
+from harness.deployment import HOSTS, Deployment
+
+pytestmark = pytest.mark.long
+
+VALUES = {"FIRST": "example-value-1", "SECOND": "example-value-2", "THIRD": "example-value-3"}
+
+
+@pytest.fixture(params=HOSTS)
+def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
+    with Deployment(tmp_path, request.param) as machine:
+        machine.create_project(VALUES)
+        yield machine
+
+
+def _assert_failure(done: Done, *texts: str) -> None:
+    assert done.status == PlatformError.exit_status, done.err
+    assert all(text in done.err for text in texts), done.err
+    assert not any(text in done.err for text in ("Traceback", "\x1b", "example-value")), done.err
+
+
+def test_a_missing_login_shows_how_to_log_in(machine: Deployment) -> None:
+    machine.login.unlink()
+    advice = {"github": "gh auth login", "vercel": "vercel login", "cloudflare": "CLOUDFLARE_API_TOKEN"}
+    _assert_failure(machine.push("--yes"), advice[machine.name])
+    assert machine.host.server.requests == []
+
+
+def test_an_unknown_project_stops_before_any_write(machine: Deployment) -> None:
+    """If they were asked to write, wrangler would create the Worker, and vercel would link the folder."""
+    if machine.name == "github":
+        _assert_failure(machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shpo"), "404")
+    elif machine.name == "cloudflare":
+        _assert_failure(machine.push("--yes", "--", "--name", "shpo"), '"shpo" not found')
+    else:
+        link = machine.directory / ".vercel/project.json"
+        link.unlink()
+        _assert_failure(machine.push("--yes"), "vercel link")
+        assert not link.exists()
+    assert all(request.startswith(b"GET ") for request in machine.host.server.requests)
+    assert "has not been pushed" in machine.push_again("--check").err
+
+
+def test_a_rerun_continues_after_a_denied_write(machine: Deployment) -> None:
+    before = [] if machine.name == "cloudflare" else ["FIRST"]  # wrangler sends them all in one request
+    machine.host.denied.add("SECOND")
+    _assert_failure(machine.push("--yes"), "This token is read-only", "SECOND, THIRD")
+    assert machine.host.written == before
+
+    machine.host.denied.clear()
+    done = machine.push("--yes")
+    assert done.status == 0, done.err
+    assert (machine.host.written, machine.host.values) == (list(VALUES), VALUES)
+
+
+def test_success_without_a_write_is_a_failure(machine: Deployment) -> None:
+    machine.host.dropped.add("SECOND")
+    _assert_failure(machine.push("--yes"), "reported success", "SECOND")
+
+    machine.host.dropped.clear()
+    machine.host.written.clear()
+    assert machine.push("--yes").status == 0
+    assert (machine.host.written, machine.host.values) == (["SECOND"], VALUES)
+
+
+@pytest.mark.parametrize("machine", ["github", "vercel"], indirect=True)
+def test_a_lost_update_stays_out_of_date(machine: Deployment) -> None:
+    """Only the time of the last write shows this, and Cloudflare does not report it."""
+    assert machine.push("--yes", "--only", "FIRST").status == 0
+    machine.check("fw", "set", "FIRST", "--profile", "production", stdin=b"example-value-4")
+    machine.host.dropped.add("FIRST")
+    _assert_failure(machine.push_again("--yes"), "reported success", "FIRST")
+    assert machine.push_again("--check").status == 20
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL], ids=lambda number: number.name)
+def test_a_rerun_finishes_a_killed_push(machine: Deployment, number: signal.Signals) -> None:
+    """The signal arrives when the host has stored SECOND, and the CLI does not know it yet."""
+    stored, released = threading.Event(), threading.Event()
+
+    def hold_response() -> None:
+        if "SECOND" in machine.host.values:
+            stored.set()
+            released.wait()
+
+    machine.host.after_write = hold_response
+    command = machine.wrap_command(machine.build_push_command("--yes"))
+    with subprocess.Popen(command, env=machine.env, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE) as outer:
+        try:
+            assert stored.wait(120)
+            os.kill(int(Path(f"/proc/{outer.pid}/task/{outer.pid}/children").read_text()), number)
+            errors = outer.communicate(timeout=120)[1].decode()
+        finally:
+            released.set()
+    assert outer.returncode in (-number, 128 + number), errors
+    assert "Traceback" not in errors
+
+    # What arrived without a record might be someone else's, so it needs --force.
+    unrecorded = {"SECOND"} if number != signal.SIGKILL and machine.name != "cloudflare" else set(machine.host.values)
+    done = machine.push("--yes", "--json")
+    assert (done.status, machine.host.values) == (22, VALUES), done.err
+    (target,) = json.loads(done.out)["targets"]
+    assert {row["name"] for row in target["secrets"] if row["reason"] == "exists"} == unrecorded
+    assert machine.push("--yes", "--force").status == 0
+    assert machine.push_again("--check").status == 0
