@@ -334,6 +334,8 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
         for pair in copies.list_pairs(declaration):
             if (pair.own, pair.team) == (first.ref, team.ref) and (yield from copies.is_outdated(pair)):
                 return team
+            if pair.own == first.ref and pair.team != team.ref and (yield from copies.find_inherited([declaration])):
+                return team
     return first
 
 

@@ -129,6 +129,25 @@ class TeamCopies:
                 found.append(self._describe(pair, dates[pair], is_protected=is_protected, is_sure=pair in same))
         return found
 
+    def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
+        """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
+
+        The team's value wins there, or a development key would hide the production key.
+        """
+        by_variable = [pairs for each in declarations if (pairs := self.list_pairs(each))]
+        specific = [pair for pairs in by_variable for pair in pairs if pair.team != pairs[-1].team]
+        if not specific:
+            return []
+        team_values = yield from read_entries(self.team, (pair.team for pair in specific))
+        wipe_entries(team_values)
+        shared = {pair.name: pair for pair in reversed(specific) if pair.team in team_values}
+        candidates = [pair for pair in specific if pair.name in shared]
+        own = yield from read_entries(self.own, (pair.own for pair in candidates))
+        wipe_entries(own)
+        used = {pair.name: pair for pair in reversed(candidates) if pair.own in own or pair.team in team_values}
+        has_own = {(pair.name, pair.team) for pair in candidates if pair.own in own}
+        return [pair for pair in used.values() if (pair.name, pair.team) not in has_own]
+
     def record_copies(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that both entries of these pairs have the same value."""
         if not self.own.caller.rehearsing:

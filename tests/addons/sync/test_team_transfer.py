@@ -179,6 +179,26 @@ def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     assert (alice.read("team"), alice.read("team --profile staging")) == (OLD, "newer")
 
 
+def test_an_inherited_copy_does_not_hide_the_value_of_a_profile(alice: Member, bob: Member) -> None:
+    alice.append("\n[profiles.staging]\ninherits = ['default']\n")
+    alice("set API_TOKEN --profile staging", "staging-value")
+    alice("team push API_TOKEN --profile staging")
+    bob.receive(alice)
+    bob("team pull API_TOKEN DB_PASSWORD")
+
+    done = bob("run --profile staging -- printenv API_TOKEN DB_PASSWORD")
+    assert done.out.decode().split() == ["staging-value", f"db-{OLD}"]
+    assert bob("get API_TOKEN --profile staging").out == b"staging-value\n"
+    assert bob("project explain API_TOKEN --profile staging").out.startswith(b"API_TOKEN comes from team")
+    pushed = json.loads(bob("push command --profile staging --dry-run --json -- true {name}", status=22).out)
+    actions = {each["name"]: each["action"] for each in pushed["targets"][0]["secrets"]}
+    assert actions == {"API_TOKEN": "add", "DB_PASSWORD": "skip"}
+
+    assert bob("get API_TOKEN").out.decode().strip() == OLD
+    bob("set API_TOKEN --profile staging", "personal")
+    assert bob("get API_TOKEN --profile staging").out == b"personal\n"
+
+
 def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice: Member) -> None:
     before = (alice.clone / "factorywager.team").read_bytes()
     assert "would push API_TOKEN, DB_PASSWORD" in alice("team push", status=2).err

@@ -144,7 +144,7 @@ class ProjectSources:
     def compare_with_team(self, lookups: Mapping[str, ChainLookup], deadline: Deadline) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
-        An outdated copy is replaced by the team's value.
+        The team's value replaces an outdated copy, and a value that the profile only inherits.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
         declarations = [
@@ -161,18 +161,20 @@ class ProjectSources:
             team = self.open_store(next(name for name, kind in kinds.items() if kind == "team"))
             shared = team.operations.until(deadline)
             copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, store)
-            found = yield from copies.find_differences(declarations)
+            inherited = {pair.name: pair for pair in (yield from copies.find_inherited(declarations))}
+            found = yield from copies.find_differences(each for each in declarations if each.variable not in inherited)
         except FactoryWagerError:  # a user who is no member works with values of their own
             return []
         for each in found:
             warn(each.detail, BestPracticeWarning)
-            lookup = lookups[each.pair.name]
-            if each.is_outdated:
-                if lookup.value is not None:
-                    lookup.value.wipe()
-                lookup.tried.append(SourceAttempt(lookup.place or "", "has an outdated copy of the team's value"))
-                lookup.value = yield from shared.require(each.pair.team)
-                lookup.source, lookup.place, lookup.failure = team, team.place(lookup.declaration), None
+        replaced = {each.pair: "has an outdated copy of the team's value" for each in found if each.is_outdated}
+        for pair, reason in (replaced | dict.fromkeys(inherited.values(), "has only an inherited value")).items():
+            lookup = lookups[pair.name]
+            if lookup.value is not None:
+                lookup.value.wipe()
+            lookup.tried.append(SourceAttempt(lookup.place or "", reason))
+            lookup.value = yield from shared.require(pair.team)
+            lookup.source, lookup.place, lookup.failure = team, team.place(lookup.declaration), None
         return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:
