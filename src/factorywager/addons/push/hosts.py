@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple, TypeAlias
 
@@ -112,7 +113,8 @@ class GitHub(Host):
 
 class Vercel(Host):
     title, programs, tokens = "Vercel", ("vercel",), ("VERCEL_TOKEN",)
-    max_bytes = 65_536  # the CLI silently drops the rest
+    # The CLI reads its input once and silently drops the rest, so a value must fit the pipe's buffer.
+    max_bytes = {"win32": 4096, "darwin": 16_384}.get(sys.platform, 65_536)
     afterwards = "The changes take effect with your next deployment."
     ENVIRONMENTS: Final = ("production", "preview", "development")
 
@@ -141,6 +143,7 @@ class Cloudflare(Host):
     title, programs, tokens = "Cloudflare", ("wrangler",), ("CLOUDFLARE_API_TOKEN", "CLOUDFLARE_API_KEY")
     max_bytes = 5 * 1024  # this and the size of a batch are from Cloudflare's documentation of Workers
     caution = "Cloudflare deploys the changes at once."
+    afterwards = "Cloudflare confirms new and deleted names, but not changed values."
     _BATCH: Final = 100
 
     def build_list_call(self) -> Sequence[str]:
