@@ -348,7 +348,7 @@ def test_a_session_cannot_be_revoked_while_it_runs(shop: CommandLine) -> None:
         refused = shop("lease", "revoke", "deploy")
         assert refused.status != 0
         assert "AWS cannot revoke this lease; it expires in 60 min" in refused.err
-        assert not re.search("^revoked", refused.err, re.M)
+        assert not re.search("^Revoked", refused.err, re.M)
         assert json.loads(shop("lease", "revoke", "deploy", "--json").out)["revoked"] == []
         assert "running" in shop("lease", "list").out.decode()
         process.write(b"\n")

@@ -89,7 +89,9 @@ def test_advice_works_for_a_name_that_looks_like_an_option(command: CommandLine)
     command("set", "--", "-x", stdin=b"example_8Rc3bY04pQn5")
     (command.directory / "notes").write_text("example_7Qb2aZ93kLm4\n")
     done = command("scan", "notes")
-    advice = re.findall(r"`(?:fw|factorywager) (revoke .*?)`", " ".join((done.out.decode() + done.err).split()))[0]
+    advice = re.findall(r"`(?:fw|factorywager) (secret revoke .*?)`", " ".join((done.out.decode() + done.err).split()))[
+        0
+    ]
     assert command(*shlex.split(advice), "--done").status == 0
 
 

@@ -307,7 +307,7 @@ def test_the_advice_helps_who_has_a_new_keyring(
     secrets.operations.close()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     entry = ("--service", SERVICE, "token")
-    for line, advice in ((("history", *entry), "vault repair`"), (("vault", "repair"), "vault repair --start-anew`")):
+    for line, advice in ((("history", *entry), "store repair`"), (("vault", "repair"), "store repair --start-anew`")):
         done = command(*line)
         assert done.status in (3, 14)
         assert f"`fw {advice}" in done.err

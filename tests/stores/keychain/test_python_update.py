@@ -100,7 +100,7 @@ def test_one_failure_is_reported_once(mac):
 def test_the_advice_leaves_one_dialog_for_each_update(mac):
     mac.set(identity="updated", signature="adhoc")
     error = mac.run("fw run -- true", status=8, SSH_TTY="/dev/ttys001").stderr
-    (advice,) = set(re.findall("`(fw vault .*?)`", error + mac.run("fw doctor --all").stdout))
+    (advice,) = set(re.findall("`(fw store .*?)`", error + mac.run("fw doctor --all").stdout))
     assert f"{advice} --yes" == MOVE
     assert "local.shop: 20 secrets" in mac.run(f"{advice} --dry-run").stderr
     assert mac.dialogs == 0

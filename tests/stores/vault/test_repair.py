@@ -71,7 +71,7 @@ def check(home: Home) -> RepairResult:
     conditions = terms(60, interactive=True)
     rehearsed = run(store.dry_run_admin.repair(conditions))
     saved = run(admin(store).repair(conditions))
-    assert rehearsed == saved._replace(aside=None)
+    assert rehearsed == saved._replace(damaged_folder=None)
     lost = {each.ref.name for each in saved.lost}
     there = 0
     for name, value in VALUES.items():
@@ -216,7 +216,7 @@ def test_a_killed_repair_can_be_repeated(broken: Home) -> None:
 
         status = status_of(fork(work))
         store = VaultStore(broken.path)
-        assert run(admin(store).repair(terms()))._replace(aside=None, pages=saved.pages) == saved, line
+        assert run(admin(store).repair(terms()))._replace(damaged_folder=None, pages=saved.pages) == saved, line
         assert read(store, "entry-001") == VALUES["entry-001"], line
         store.close()
         shutil.rmtree(broken.path)

@@ -52,7 +52,8 @@ def test_a_program_uses_a_credential_that_it_does_not_have(shop: Shop) -> None:
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
         f"{_PROGRAM} does not get DATABASE_URL, which has no rule; "
         "run `fw agent rule add DATABASE_URL` to add one, or use `--give DATABASE_URL` to pass the real value",
-        f"{_PROGRAM} is not sandboxed and can still read the store directly; add `--contain` to prevent that",
+        f"{_PROGRAM} is not sandboxed and can still read the store directly; use `fw agent run --sandbox` to prevent "
+        f"that",
     ]
     assert done.out.decode().splitlines() == [
         """b'{"login": "ada"}'""",
