@@ -55,7 +55,7 @@ def test_audit_show_has_one_line_for_each_use_of_a_secret(shop: CommandLine) -> 
     assert re.search(rf"exists +{_SERVICE}/stripe-secret-key", shop("audit", "show").out.decode())
 
 
-def test_audit_show_does_not_hide_that_somebody_asked_for_an_internal_entry(shop: CommandLine) -> None:
+def test_audit_show_lists_a_request_for_an_internal_entry(shop: CommandLine) -> None:
     shop("get", "records", "--service", "com.factorywager.vault", env={"FACTORYWAGER_REASON": "hint"})
     assert "records" in _show(shop, "audit", "show", "--service", "com.factorywager.vault")[1]
 

@@ -81,6 +81,7 @@ def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
     assert command("allow").err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(("marker", "where"), [(None, "in notes"), ("package.json", "here")])
 def test_the_advised_import_finds_the_file_of_a_subfolder(command: CommandLine, marker: str | None, where: str) -> None:
     (command.directory / "notes").mkdir()

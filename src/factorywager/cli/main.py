@@ -114,7 +114,7 @@ def run_line(
         complete()
     from .output import set_color_mode
     from .reader import HelpRequested, parse_options, split_command_line
-    from .registry import FORMER, SPELLINGS, load
+    from .registry import FORMER, SPELLINGS, get_display_name, load
 
     line = split_command_line(argv)
     if line.command not in SPELLINGS:
@@ -131,7 +131,8 @@ def run_line(
     output.quiet, output.as_json = options.quiet, options.json
     set_color_mode(options.color)
     if line.command in FORMER:
-        output.warning(f"`{program}` is deprecated; use `fw {FORMER[line.command]}`")
+        replacement, _, flags = FORMER[line.command].partition(" ")
+        output.warning(f"`{program}` is deprecated; use `fw {get_display_name(replacement)} {flags}`")
     for text in options.deprecation_warnings:
         output.warning(text)
 

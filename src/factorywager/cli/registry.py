@@ -59,7 +59,7 @@ _FOLDER_OF: Final = {name: folder for folder, names in _FOLDERS.items() for name
 _MODULE_NAMES: Final = {"agent run": "agent_run", "store export": "store_export"}  # their last words are taken
 
 # Deprecated commands, each with its replacement. They work with a warning, and no help or page lists them.
-FORMER: Final = MappingProxyType({"vault history": "secret history --store vault"})
+FORMER: Final = MappingProxyType({"vault history": "history --store vault"})
 
 NAMES: Final = tuple(name for name in _FOLDER_OF if name not in FORMER)
 

@@ -97,7 +97,7 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
-DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.record`
+DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.delivery_record`
 WATCHED: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
@@ -179,6 +179,7 @@ class Settings:
             BROKER,
             BROKER_ENV,
             WITHHELD,
+            WATCHED,
             *(each.variable for each in SETTINGS),
         }
         environment = self._layers.get("environment", {})

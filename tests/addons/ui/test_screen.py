@@ -289,6 +289,7 @@ def test_a_store_that_goes_away_and_comes_back(tmp_path: Path, monkeypatch: pyte
         driven(app, test)
 
 
+@pytest.mark.external
 def test_a_protected_secret_is_marked(command: CommandLine) -> None:
     for name in ("guarded", "plain"):
         assert command("set", name, stdin=b"example value").status == 0

@@ -200,7 +200,7 @@ def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_pa
 
 
 @pytest.mark.parametrize(
-    ("specification", "message", "path", "near"),
+    ("specification", "message", "path", "suggestion"),
     [
         ("itn", "unknown type 'itn'", (), "int"),
         ("Integer", "unknown type 'Integer'", (), "int"),

@@ -106,7 +106,7 @@ def format_rule_command(name: str, rule: str) -> str:
     """
     if os.name != "nt":
         return f"fw agent rule add {name} {quote(rule)}"
-    return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager rule add {name} "{rule}"'
+    return "" if _SPECIAL_ON_WINDOWS.search(rule) else f'factorywager agent rule add {name} "{rule}"'
 
 
 def not_stored_error(credential: BrokerCredential, request: str) -> Rejection:

@@ -47,8 +47,8 @@ _NO_VALUE_HINT: Final = "never put secret values in the manifest"
 
 _MAX_GENERATED_LENGTH: Final = 4096  # characters or bytes of a generated value; 32 are too many to guess
 
-# Keys of one declaration that exclude each other.
 _MAX_SUGGESTIONS: Final = 20  # undeclared inputs that get a "did you mean"; each is compared with every declaration
+# Keys of one declaration that exclude each other.
 _EXCLUSIVE: Final = (("compose", "default"), ("compose", "generate"), ("compose", "name"), ("compose", "from"),
                      ("compose", "field"), ("compose", "encoding"), ("compose", "line"), ("from", "name"),
                      ("from", "generate"), ("line", "generate"))  # fmt: skip

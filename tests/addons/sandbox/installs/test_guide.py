@@ -18,7 +18,7 @@ PAGE = Path(__file__).parents[4] / "docs/guides/sandbox.md"
 
 
 @pytest.mark.long
-def test_the_guide_s_install_script_cannot_read_or_change_the_home_directory(machine: Isolated) -> None:
+def test_the_guide_s_install_script_cannot_reach_the_home_directory(machine: Isolated) -> None:
     require("npm")
     text = PAGE.read_text()
     (script,) = re.findall(r"^> postinstall\n> (.*)", text, re.M)
