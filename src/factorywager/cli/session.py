@@ -67,7 +67,7 @@ _KEY_SERVICES: Final = {
 
 
 class Session(ABC):
-    """The options, the output, the prompts, and the store behind them, opened when it is first needed.
+    """The state of one command: its options, output, prompts and store. The store is opened on first use.
 
     Attributes:
         command: the command's name, as events have it.
@@ -466,7 +466,7 @@ class Session(ABC):
         replace(program)
 
     def get_cached(self, factory: Callable[[Session], T]) -> T:
-        """Return ``make(self)``, created once per command.
+        """Return ``factory(self)``, created once per command.
 
         If it has a ``close`` method, it is closed with the session.
         """
@@ -511,7 +511,7 @@ class Session(ABC):
 
 
 class _TypedSecrets:
-    """What the user has typed, by question. It is wiped when the command ends."""
+    """Passphrases and PINs that the user has typed, by prompt. They are wiped when the command ends."""
 
     def __init__(self, session: Session) -> None:
         self.passphrases: dict[str, Secret] = {}

@@ -1,4 +1,4 @@
-"""Exit statuses of commands that did their work and have something to report.  Those of failures are in `errors`."""
+"""Exit statuses of commands that completed but have something to report. Failure statuses are in `errors`."""
 
 from __future__ import annotations
 

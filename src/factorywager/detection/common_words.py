@@ -1,4 +1,4 @@
-"""Ordinary words, which occur everywhere by chance: ``warning``, ``production``, ``eu-west-1``.
+"""Recognize values that are too common to search for, such as ``warning``, ``production`` and ``eu-west-1``.
 
 .. versionadded:: 1.4
 """

@@ -1,6 +1,6 @@
-"""`Login`: a user and a password, and their place in a URL: ``postgresql://user:password@host/database``.
+"""Parse the user name and password in a URL such as ``postgresql://user:password@host/database``.
 
-`matching.logins` finds logins in everything else that people store.
+`matching.logins` finds credentials in all other formats.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _PROPERTY_SCHEMES: Final = ("jdbc:", "sqlserver:")  # ``;name=value`` follows th
 
 
 class Login(NamedTuple):
-    """A user, and the password that a target accepts.
+    """A user name and password.
 
     Attributes:
         user: ``None`` where the value is a password alone.

@@ -1,4 +1,4 @@
-"""Tell from a private key's text whether a copy of it is enough to use it.
+"""Find private keys in text, and tell whether a passphrase or a hardware device protects them.
 
 Sources: OpenSSH's PROTOCOL.key and PROTOCOL.u2f, RFC 1421 (Proc-Type), RFC 7468, and appendix C of PuTTY's manual.
 """

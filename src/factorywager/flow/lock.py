@@ -42,7 +42,7 @@ class ReentryGuard:
 
     Use::
 
-        with inside.once():
+        with guard.thread_lock():
             ...
 
     .. versionadded:: 1.4

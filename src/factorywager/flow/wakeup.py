@@ -1,4 +1,4 @@
-"""`Wakeup`: an asyncio task waits for a callback, until a deadline."""
+"""`Wakeup`: let an asyncio task wait for a callback, with a deadline."""
 
 from __future__ import annotations
 

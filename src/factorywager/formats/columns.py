@@ -211,7 +211,7 @@ _KIND: Final = ("NoteType", "SecretType")  # then a line without a name continue
 
 
 class LabelledValue(NamedTuple):
-    """The name of a value, and where the value is.
+    """A value's label and position.
 
     Attributes:
         label: empty for one that cannot be shown.

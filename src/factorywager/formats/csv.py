@@ -117,7 +117,7 @@ class _Value(NamedTuple):
 
 
 class _Table(NamedTuple):
-    """The layout of a table, the number of its first row of values, and its columns; none in a table of pairs."""
+    """A table's dialect, the index of its first data row, and its columns (``None`` for label/value pairs)."""
 
     layout: Layout
     first: int

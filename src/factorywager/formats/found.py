@@ -111,7 +111,7 @@ class Format(Protocol):
         ...
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
-        """The values by key, as `read` returns them, without the proof of their places: the file is parsed once.
+        """Return the values by key. Unlike `read`, this parses the file once and does not verify their positions.
 
         Raises:
             CorruptError: see `read`.

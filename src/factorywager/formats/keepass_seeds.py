@@ -1,4 +1,4 @@
-"""Seeds of one-time codes in a KeePass entry, whose settings are often in other fields, as ``otpauth://`` URLs.
+"""Convert a KeePass entry's TOTP seed, and the settings in its other fields, to an ``otpauth://`` URL.
 
 KeePassXC has a URL in ``otp``, where the KeeOtp plugin has ``key=…&size=8``.  Older versions, and the Tray TOTP plugin,
 have ``TOTP Seed`` and ``TOTP Settings``.  KeePass 2 has ``TimeOtp-…`` (keepass.info/help/base/placeholders.html).

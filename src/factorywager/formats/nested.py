@@ -76,10 +76,10 @@ def make_assignment_writer(name: str | None, write: Callable[[str], bytes]) -> C
 
 
 class NestedField(NamedTuple):
-    """The name and the mark beside a value.
+    """What a value's sibling fields say about it, as in ``{name: NAME, type: secret, value: VALUE}``.
 
     Attributes:
-        name: its name there.
+        name: the name that a sibling field gives it.
         secret: whether the file marks it as a secret; ``None`` if it does not.
     """
 

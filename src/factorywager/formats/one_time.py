@@ -1,6 +1,6 @@
-"""`OneTimeCodes`: a seed with its settings, in the notations of authenticator apps, and its codes.
+"""`OneTimeCodes`: parse a TOTP seed and its settings as authenticator apps write them, and generate codes.
 
-Sources: RFC 6238 (TOTP), over RFC 4226 (truncation); "Key Uri Format" of Google Authenticator's wiki.  Steam has no
+Follows RFC 6238 (TOTP), RFC 4226 (truncation) and "Key Uri Format" in Google Authenticator's wiki. Steam has no
 standard notation: KeePassXC writes ``encoder=steam``, Bitwarden ``steam://SEED``, Aegis, Ente and 2FAS
 ``otpauth://steam/``, and Steam's own URL only has ``issuer=Steam``.
 """
@@ -56,7 +56,7 @@ class OneTimeCodes(NamedTuple):
 
     @classmethod
     def read(cls, value: str) -> OneTimeCodes:
-        """The account that a value describes.
+        """Parse an ``otpauth://`` URL, a ``steam://`` URL or a base32 setup key.
 
         A value of several lines, as `pass` keeps them, may have the URL in any of them.
 
@@ -80,7 +80,7 @@ class OneTimeCodes(NamedTuple):
     def build(
         cls, secret: bytes, *, kind: str = "", digits: str = "", period: str = "", algorithm: str = ""
     ) -> OneTimeCodes:
-        """The account with these settings, as an app writes them; an empty one has its default.
+        """Create a generator from settings as an app writes them. An empty setting gets its default.
 
         Raises:
             CorruptError: a setting is invalid or not supported.

@@ -1,4 +1,4 @@
-"""The formats by name, and the one that a path suggests."""
+"""Look up a file format by its name, or by a file's path."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Files that sops has encrypted, in any format.
+"""Recognize sops-encrypted files in any format, and parse sops's dotenv output.
 
 sops authenticates all values of a file together, including those that it leaves in plaintext, and keeps the encrypted
 data key beside them.  After a change to any value it can no longer decrypt the file.

@@ -28,7 +28,7 @@ def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False
 
 
 def warn_of_sharing(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
-    """Warn of each file of another folder, as of another work tree, whose programs get these entries too.
+    """Warn if a file in another directory, such as another git worktree, also refers to one of these entries.
 
     Args:
         excluded: the files to skip.

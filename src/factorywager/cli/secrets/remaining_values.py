@@ -88,7 +88,7 @@ def has_any_value(session: Session, variable: str) -> bool:
 
 
 def create_reported_set(_: Session) -> set[tuple[str, Ref]]:
-    """For `Session.get_cached`: the entries that need no warning as missed copies, each with its store's name."""
+    """For `Session.get_cached`: the (store name, entry) pairs that were already reported and need no other warning."""
     return set()
 
 

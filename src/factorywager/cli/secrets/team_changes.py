@@ -1,4 +1,4 @@
-"""Changes to a secret that the team file also has: update the other copy, or name it.
+"""Keep a secret in sync between the user's store and the team file, or warn that the copies differ.
 
 A rotation invalidates the old value, so it updates every copy of it.  Any other change may be meant for one
 machine, so it leaves the other copy as it is, and prints the command that changes it.
@@ -204,7 +204,7 @@ class TeamCopyUpdater:
 
 
 def find_other_copies(session: Session) -> TeamCopyUpdater | None:
-    """The other copies; ``None`` unless the project reads a team file, and the user has a store besides it."""
+    """Return the updater, or ``None`` unless the project uses both a team file and a store of the user's own."""
     return session.get_cached(_open_other_copies)
 
 
@@ -217,7 +217,7 @@ def _open_other_copies(session: Session) -> TeamCopyUpdater | None:
 
 
 def choose_session(session: Session, name: str) -> Session:
-    """A session on the team file if only that has the variable, and the user has named no store; else this one."""
+    """Switch to the team file if only it has the variable and no store was specified; else return ``session``."""
     declaration = find_named_declaration(session, name)
     if declaration is None or session.options.store is not None or find_other_copies(session) is None:
         return session

@@ -1,4 +1,4 @@
-"""The team's file that a command works on."""
+"""Open the team file for the current command."""
 
 from __future__ import annotations
 

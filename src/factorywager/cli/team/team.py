@@ -26,7 +26,7 @@ T = TypeVar("T")
 
 
 class TeamOperations:
-    """The team whose file ``operations`` works on.
+    """Manages the members of a team file, and resolves its conflicts.
 
     Args:
         operations: whose store is a `TeamStore`.

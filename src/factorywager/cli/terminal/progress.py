@@ -1,4 +1,4 @@
-"""`ProgressLine`: shows how far long work has come, on one line of the terminal that each update overwrites."""
+"""`ProgressLine`: show the progress of a long operation on one terminal line, which each update overwrites."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""New passphrases of the vault: from the file that the settings name, or from a prompt."""
+"""Read a new vault passphrase from the configured file, or prompt for it."""
 
 from __future__ import annotations
 

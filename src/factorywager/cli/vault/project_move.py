@@ -24,9 +24,10 @@ from ...stores.store import Options
 
 
 class ProjectMove:
-    """
+    """Moves services between the keyring and the vault, in one direction.
+
     Args:
-        operations: on ``store``.
+        operations: the `Operations` that wrap ``store``.
 
     Attributes:
         left: the originals that were not deleted. Nothing reads them any more.

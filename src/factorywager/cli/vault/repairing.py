@@ -38,11 +38,11 @@ _NUMERIC_SUFFIX: Final = re.compile(
 
 
 class StoreRecords(NamedTuple):
-    """Records of one store.
+    """The location of one internal vault, which holds one kind of record for one store.
 
     Attributes:
-        name: as ``rotations/vault``.
-        store: has the key; empty for the user's own store.
+        name: the kind and the store, such as ``rotations/vault``.
+        store: the store that holds its key; empty for the user's own store.
     """
 
     name: str

@@ -34,7 +34,7 @@ _FORGOTTEN_PASSPHRASE_HINT = (
 
 
 class VaultOperations:
-    """The vault that ``operations`` works on.
+    """Administrative operations on the vault itself, rather than on its entries.
 
     Args:
         operations: whose store is a `VaultStore`.

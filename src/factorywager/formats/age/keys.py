@@ -1,4 +1,4 @@
-"""Recipients and identities of a file: passphrases, keys of age, and keys of SSH (Ed25519 and RSA)."""
+"""age's recipient and identity types: passphrases, X25519 keys, and SSH keys (Ed25519 and RSA)."""
 
 from __future__ import annotations
 

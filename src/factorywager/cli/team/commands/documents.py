@@ -1,4 +1,4 @@
-"""The documents of the `team` commands."""
+"""Types of the `team` commands' ``--json`` output."""
 
 from __future__ import annotations
 

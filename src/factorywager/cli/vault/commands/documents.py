@@ -1,4 +1,4 @@
-"""The documents of the `vault` commands."""
+"""Types of the `vault` commands' ``--json`` output."""
 
 from __future__ import annotations
 
