@@ -1,4 +1,4 @@
-"""`FieldsStore`: lets one secret with many fields serve as a whole service, as teams keep them in Vault and AWS.
+"""`FieldsStore`: exposes a multi-field secret, a common layout in Vault and AWS, as a service of entries.
 
 If the server has such a secret at the service's own path, each field is an entry, and new entries become fields.  An
 entry that has a path of its own (``SERVICE/NAME``) stays there, and hides a field of the same name.

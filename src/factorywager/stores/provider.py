@@ -106,13 +106,13 @@ class BuiltInProvider:
 
 
 class KeyPrompt:
-    """How the team store gets the passphrase of an identity file, and an AWS login its MFA code.
+    """Prompt callbacks for the passphrase of a team identity file, and for an AWS MFA code.
 
-    It is set for the whole process, because a project's sources and references open stores without a command line.
+    They are process-wide, because a project's sources and references open stores without access to the CLI session.
 
     Attributes:
-        ask: takes the file's name; ``None`` if there is nobody to ask.
-        ask_code: the same, for the serial number of an MFA device.
+        ask: prompts for a passphrase, given the file's name; ``None`` if prompting is not possible.
+        ask_code: prompts for an MFA code, given the device's serial number; ``None`` likewise.
         connect_plugin: returns the age plugin for a key of a team file, with a way to ask for its PIN.
     """
 

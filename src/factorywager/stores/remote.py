@@ -248,7 +248,7 @@ class RestoreByRewriteMixin:
 
 @runtime_checkable
 class LooksUpRevision(Protocol):
-    """Is `abilities.Revises`, and can look up one entry's revision, because its listing may be minutes out of date."""
+    """An `abilities.Revises` store that can look up one entry's revision, as its listing may be minutes out of date."""
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """Return an entry's current revision, as in `revisions`, or ``None`` if it does not exist.

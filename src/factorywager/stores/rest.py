@@ -166,7 +166,7 @@ class RestIdentity(Protocol):
     """The user's login to a service.
 
     Attributes:
-        client: has the connections, to the service and to its login.
+        client: the HTTP client for both the service and its login endpoint.
     """
 
     client: HttpClient
@@ -246,7 +246,7 @@ class RestClient:
 
 
 class RestStore:
-    """The common part of the stores that ask with `RestClient`."""
+    """The base class of the stores that use `RestClient`."""
 
     name: str
     lasting = True

@@ -1,4 +1,4 @@
-"""The stores whose other users expect a secret to be named after its variable: ``DB_PASSWORD``, not ``db-password``."""
+"""Naming conventions of stores: which expect ``DB_PASSWORD`` instead of ``db-password``, and which ignore case."""
 
 from __future__ import annotations
 

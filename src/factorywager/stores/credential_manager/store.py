@@ -43,7 +43,7 @@ _NO_LOGON_SESSION: Final = 1312  # ERROR_NO_SUCH_LOGON_SESSION
 
 
 class CredentialManagerStore:
-    """The user's own credentials.  Nothing stays open between calls."""
+    """Stores secrets as the current user's Windows credentials. Nothing stays open between calls."""
 
     name = STORE
     lasting = True

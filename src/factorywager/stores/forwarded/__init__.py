@@ -1,1 +1,1 @@
-"""The read-only store on the other side of `fw project ssh` and `forward`. Its server is ``addons/forwarding``."""
+"""The read-only client of `fw project ssh` and `fw project forward`. The server is in ``addons/forwarding``."""

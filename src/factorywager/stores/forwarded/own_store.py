@@ -1,6 +1,6 @@
-"""The store that a machine uses when nothing is forwarded to it.
+"""Find this machine's local store while a forwarded store is active.
 
-The forwarded store stands in for the user's secrets only. FactoryWager's own keys and undo data, and the credentials
+The forwarded store replaces it for the user's secrets only. FactoryWager's own keys and undo data, and the credentials
 that this machine already has, stay in this machine's store.
 """
 

@@ -1,4 +1,4 @@
-"""`GoogleIdentity`: the login to Secret Manager, and the project whose secrets it has."""
+"""`GoogleIdentity`: the credentials and the project for Secret Manager requests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`GoogleLogin`: the user's login to Google Cloud, for any service; google-auth finds it, as for Google's libraries."""
+"""`GoogleLogin`: gets access tokens for any Google Cloud service, with google-auth as Google's own libraries do."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Frameworks`: Apple's Core Foundation and Security, loaded by `ctypes`, every function with its types.
+"""`Frameworks`: typed `ctypes` bindings for Apple's Core Foundation and Security frameworks.
 
 Source of the types: Apple's headers CFBase.h, CFString.h, CFData.h, CFDictionary.h, SecItem.h, SecAccess.h, SecACL.h,
 SecKeychain.h, SecCode.h.
@@ -82,7 +82,7 @@ _SECURITY: Final[dict[str, tuple[Any, ...]]] = {
 
 
 class Frameworks:
-    """The two libraries, and their state that belongs to the whole process.
+    """The two loaded libraries, and their process-wide state.
 
     Args:
         core_foundation, security: paths of the libraries.

@@ -42,7 +42,7 @@ class KeychainItems:
     """Operations on entries.  Every method raises the `StoreError` of its status.
 
     Args:
-        frameworks: already within an `DialogGate.admit`.
+        frameworks: the loaded libraries. The caller must be inside `DialogGate.admit`.
     """
 
     def __init__(self, frameworks: Frameworks) -> None:

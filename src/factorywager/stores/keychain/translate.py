@@ -1,7 +1,8 @@
-"""Translates Security's OSStatus to our errors; no other exception leaves the Keychain's code.
+"""Translate the Security framework's ``OSStatus`` codes to `StoreError` subclasses, the only errors this store raises.
 
-Source: Apple's SecBase.h; Authorization.h for those near -60000; ``Bun.secrets`` for which of them have codes of their
-own.  What macOS returns in each situation is from the documentation, not from tests: see docs/stores/keychain.md.
+The codes come from Apple's SecBase.h, and those near -60000 from Authorization.h. ``Bun.secrets`` determines which ones
+get their own error code. When macOS returns each code is taken from Apple's documentation and has not been tested; see
+docs/stores/keychain.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`OnePasswordIdentity`: the Connect server, its token and a vault, from the variables of 1Password's libraries."""
+"""`OnePasswordIdentity`: reads the Connect server's URL, token and vault from the standard ``OP_*`` variables."""
 
 from __future__ import annotations
 

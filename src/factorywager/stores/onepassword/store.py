@@ -27,8 +27,8 @@ _MAX_ATTEMPTS: Final = 10  # attempts, in case another client deletes the item t
 class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     """The items of one vault. Written from 1Password's documentation, and tested only against a mock.
 
-    Titles are not unique in 1Password, and nothing can be written on a condition: two that write a new entry at the
-    same time make two items.  The older one is the entry; the next `set` removes the other.
+    1Password has neither unique titles nor conditional writes, so two clients that create an entry at the same time
+    create two items. Reads use the older one, and the next `set` deletes the other.
 
     Args:
         vault: the part after ``onepassword://`` in the store's name, a title or an identifier; empty for ``OP_VAULT``,

@@ -26,8 +26,8 @@ class OpenBaoIdentity:
     Args:
         post: sends a request, with this token or with none, to whichever server answers.
         address: returns the server's address, for a token helper.
-        environment: has the token, or what a login needs.
-        ask: returns that instead, when a token is first needed; ``None`` if the environment has it.
+        environment: the variables with the token or the login credentials.
+        ask: if given, it is called when a token is first needed, and its result replaces ``environment``.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""`OpenBaoLocation`: the servers, and the engine on them: ``openbao://HOST[:PORT][,HOST[:PORT]…][/MOUNT]``."""
+"""`OpenBaoLocation`: a parsed store address, ``openbao://HOST[:PORT][,HOST[:PORT]…][/MOUNT]``."""
 
 from __future__ import annotations
 

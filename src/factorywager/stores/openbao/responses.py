@@ -31,10 +31,10 @@ class OpenBaoResponse(NamedTuple):
     """One response from one server, or the reason why there was none.
 
     Attributes:
-        status: of HTTP; 0 if there was none.
-        body: the document; empty if there was none.
-        failure: why there was none.
-        wait: seconds for which the server asks to be left alone; ``None`` if it sets no time.
+        status: the HTTP status; 0 if the server was unreachable, and 504 if it timed out.
+        body: the JSON document; empty if there was none.
+        failure: why there was no response.
+        wait: the seconds in ``Retry-After``; ``None`` if the header is missing.
     """
 
     status: int

@@ -34,7 +34,7 @@ class OpenBaoSession:
 
     Args:
         text: the part after ``openbao://``.
-        environment: has the rest, and the login.
+        environment: the variables with the other connection settings and the credentials.
         login: see `OpenBaoIdentity`.
     """
 

@@ -38,7 +38,7 @@ _PAGE: Final = 200  # entries; each has some hundred bytes for each of its versi
 
 
 class OpenBaoStore(OpenBaoEngine):
-    """Entries on a server.
+    """The store for a KV engine of version 2.
 
     .. versionadded:: 1.4
     """

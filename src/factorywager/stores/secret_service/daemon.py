@@ -1,4 +1,4 @@
-"""`KeyringDaemon`: the program that answers as the Secret Service, and its differences from the others.
+"""`KeyringDaemon`: identifies which Secret Service implementation is running.
 
 Source: GNOME Keyring 42, KWallet 5.103 and KeePassXC 2.7.4, their code and their behaviour when run.
 """
@@ -26,7 +26,7 @@ _NOT_A_LINE: Final = rb"\A\s|[\n\\]|\r\Z"
 
 
 class KeyringDaemon(NamedTuple):
-    """The program on the other side.
+    """The Secret Service implementation, and its quirks.
 
     Attributes:
         pid: its process; 0 if the bus does not report it.
@@ -36,14 +36,14 @@ class KeyringDaemon(NamedTuple):
             every earlier change has been heard.  Only then are item paths remembered and values cached.
         searches_locked: searches locked collections too, by hashed attributes.
         accepts_alias_path: creates items at the path of an alias, without being asked first which collection that is.
-        search_prompts: a search of locked collections only shows a dialog, and blocks the daemon until it is answered.
+        search_prompts: if all collections are locked, a search shows a dialog and blocks the daemon until it closes.
         hides_default: the default collection may be hidden from other programs while others are visible.
         writes_by_prompt: creates and deletes items only when a prompt is run.
         unlocks_by_prompt: ``Unlock`` always returns a prompt, which shows no dialog if the wallet is open.
         returns_empty_if_lost: returns an empty value for an item whose value it has lost, instead of an error.
         drops_attributes: ``CreateItem`` may leave an item without attributes as it is, so no search finds it.
         delays_writes: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
-        writes_text: keeps a collection without a password as text; see `passwordless`.
+        writes_text: stores a passwordless collection as a plain text file; see `passwordless`.
         strips_bom: removes a leading byte order mark from every text (Qt does).
         stores_xml: keeps names in XML, which cannot hold every character.
         unlock_hint: how a user unlocks it.

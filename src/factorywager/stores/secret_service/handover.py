@@ -56,7 +56,7 @@ class _SharedPaths(NamedTuple):
 
 
 class PathHandover:
-    """A queue that forked processes share.  A process that takes the listener out of it has it for itself."""
+    """A queue, shared by forked processes, that holds the listener. Only the process that takes it out can use it."""
 
     def __init__(self) -> None:
         self._sending, self._receiving = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)

@@ -33,7 +33,7 @@ ConnectionState: TypeAlias = Literal[
     "usable",  # there is a session, with a key that both sides have
     "lost",
 ]
-"""The states of a link."""
+"""The states of a connection."""
 
 
 ConnectionEvent: TypeAlias = Literal[
@@ -49,7 +49,7 @@ ConnectionEvent: TypeAlias = Literal[
     "forked",  # this is a forked child; the connection is still the parent's
     "closed",  # by us
 ]
-"""The events that move a link."""
+"""The events that change a connection's state."""
 
 
 CONNECTION_TRANSITIONS: Final[Mapping[ConnectionState, Mapping[ConnectionEvent, ConnectionState]]] = {
@@ -115,7 +115,7 @@ FailureKind: TypeAlias = Literal[
     "message torn",  # any `StoreError` in the middle of a message
     "other",  # any other `StoreError`
 ]
-"""The ways in which a step of a verb fails."""
+"""The ways in which a step of an operation can fail."""
 
 
 # Restarting an operation is safe: reading changes nothing, and writing the same value twice is the same as once.
@@ -154,7 +154,7 @@ ItemEvent: TypeAlias = Literal[
     "doubled",  # another item turned out to be the same entry
     "flooded",  # more items are unidentified than are asked about one by one
 ]
-"""The events that move an item."""
+"""The events that change an item's state."""
 
 
 ITEM_TRANSITIONS: Final[Mapping[ItemState, Mapping[ItemEvent, ItemState]]] = {
@@ -193,7 +193,7 @@ PromptEvent: TypeAlias = Literal[
     "daemon replaced",
     "cooled",  # `COOL_DOWN` seconds have passed
 ]
-"""The events that move a prompt."""
+"""The events that change a prompt's state."""
 
 
 PROMPT_TRANSITIONS: Final[Mapping[PromptState, Mapping[PromptEvent, PromptState]]] = {

@@ -29,7 +29,7 @@ T = TypeVar("T")
 
 
 class SecretServiceStore:
-    """The Linux Secret Service over D-Bus, without a library of the desktop's.
+    """A Secret Service client that speaks D-Bus directly, without libsecret.
 
     Connects when it is first used, and again when the daemon was replaced.  All stores of a process share one
     connection for its threads, and one for each asyncio loop.

@@ -1,4 +1,4 @@
-"""`ItemWatch`: the daemon's own signals, reported as changes of entries."""
+"""`ItemWatch`: turns the keyring daemon's D-Bus signals into `Change` events."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _KINDS: dict[str | None, ChangeKind] = {
 
 
 class ItemWatch:
-    """Changes from the moment it was started, until the daemon or the bus goes away (`UnavailableError`).
+    """Reports changes from its start until the daemon or the bus goes away, which raises `UnavailableError`.
 
     A deleted item has no attributes any more, so the watch remembers the entry of every path it has seen.
     """

@@ -24,13 +24,13 @@ class TeamStatus(NamedTuple):
     """The state of a team.
 
     Attributes:
-        path: of its file.
-        me: the name of the member who asks.
-        members: by name.
-        former: those who have left, by name.
+        path: the team file's path.
+        me: the current user's member name.
+        members: the current members, sorted by name.
+        former: the removed members.
         exposed: entries whose values a former member could read, and that have not changed since.
         conflicts: entries with more than one value, or one that no member vouches for, and their writers.
-        damaged: what of the file cannot be read.
+        damaged: a description of each unreadable part of the file.
     """
 
     path: str

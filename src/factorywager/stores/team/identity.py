@@ -1,8 +1,8 @@
-"""`TeamIdentity`: a key that opens a team file for one person: an age key, an SSH key, or a plugin's key.
+"""`TeamIdentity`: a member's private key, which decrypts a team file: an age key, an SSH key, or a plugin's key.
 
-`formats.age` reads the keys, as it does for backups.  The extra `team` brings the implementation of age that encrypts
-and decrypts the team's keys (`pyrage`, which is rage, in Rust). It cannot stop a plugin, so `formats.age` takes
-over whenever a plugin's key is involved.
+`formats.age` reads the keys, as it does for backups.  The `team` extra installs `pyrage` (bindings for rage, the Rust
+implementation of age), which encrypts and decrypts the team's keys. It cannot stop a running plugin, so `formats.age`
+is used instead whenever a plugin's key is involved.
 """
 
 from __future__ import annotations

@@ -43,7 +43,7 @@ class VaultState(NamedTuple):
 
 
 class VaultAdmin:
-    """The flows behind ``factorywager vault``; `VaultStore.admin` makes one."""
+    """Implements the ``fw store`` commands for the vault. Get one from `VaultStore.admin`."""
 
     def __init__(self, access: VaultAccess) -> None:
         self._access = access
