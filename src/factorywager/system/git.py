@@ -1,4 +1,4 @@
-"""Build git commands that cannot be made to run or fetch anything by a repository's config or the environment."""
+"""Build git commands that a repository's config or the environment cannot trick into running or fetching anything."""
 
 from __future__ import annotations
 

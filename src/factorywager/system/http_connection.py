@@ -1,4 +1,4 @@
-"""`HttpConnection`: one HTTP/1.1 connection, direct or through a proxy, whose every wait is under a deadline."""
+"""`HttpConnection`: one HTTP/1.1 connection, direct or through a proxy, with a deadline on all I/O."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Proxy and CA settings, found the way other programs find them.
+"""Find proxy and CA settings the way other programs do.
 
-Requests without TLS bypass every proxy, because they hardly ever leave the machine (`stores.origin`).
+Plain HTTP requests never use a proxy, because they almost always go to localhost (see `stores.origin`).
 """
 
 from __future__ import annotations
@@ -48,9 +48,8 @@ def find_proxy(host: str, port: int, *, like_requests: bool) -> Proxy | None:
     """The proxy through which a server is reached with TLS; ``None`` if there is none, or none for this server.
 
     Args:
-        like_requests: as `requests` and boto3 look: also in the system's own settings on macOS and Windows, and for
-        servers
-            on this machine.  Programs in Go do neither.
+        like_requests: whether to also read the system's proxy settings on macOS and Windows, and to use the proxy
+            for localhost, as `requests` and boto3 do. Go programs do neither.
 
     Raises:
         ArgumentValueError: it is named in a way that cannot be used.

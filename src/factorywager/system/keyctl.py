@@ -1,4 +1,4 @@
-"""The kernel's keyrings (keyctl(2)), for which glibc has no wrappers."""
+"""Call the Linux kernel keyring's system calls (keyctl(2), add_key(2)), which glibc does not wrap."""
 
 from __future__ import annotations
 

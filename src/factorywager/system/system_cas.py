@@ -1,4 +1,4 @@
-"""The CA certificates of this system, also for a Python that does not know where they are.
+"""Load the system's CA certificates, even if Python's OpenSSL is not configured to find them.
 
 python.org's Python for macOS has none until the user runs its ``Install Certificates.command``.
 """

@@ -16,7 +16,7 @@ _POLL: Final = 0.01  # seconds
 
 
 class Job:
-    """Ends its processes when it is closed, and also if this process is killed (JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE).
+    """A job object that kills its processes when it is closed or we are killed (JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE).
 
     Args:
         allows_breakaway: whether a process may start another outside the job (CREATE_BREAKAWAY_FROM_JOB).

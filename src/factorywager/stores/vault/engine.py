@@ -46,10 +46,10 @@ create table versions (
 
 
 class VaultEngine:
-    """One connection, for one thread at a time and never for a forked child.
+    """A connection to the vault's database. Use it from one thread at a time, and never in a forked child.
 
     Attributes:
-        was_garbage_collected: whether the collector has closed it, before a `__del__` that still uses it.
+        was_garbage_collected: whether its finalizer has run; another object's `__del__` may still try to use it.
 
     Raises (every method): what `translate` makes of the engine's errors.
     """

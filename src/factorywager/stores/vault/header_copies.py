@@ -1,13 +1,13 @@
 """A spare copy of the vault's header and key, used if the original is damaged or missing.
 
-``vault-GENERATION.copy`` has the header, and after it
+``vault-GENERATION.copy`` holds the header, followed by:
 
-- a key file's key, if that file is in the vault's directory
-- the key that an OS store keeps, encrypted under another key of that store, if it has one.  The embedded vault has one
-  (`ValueCipher.derive_records_key`), so the records that are encrypted in it open even if an older copy of it was put
-  back, which lacks their own keys.
+- in key-file mode, the key, if its file is in the vault's directory
+- in sealed mode, the key from the OS store, encrypted under that store's records key, if it has one. The embedded vault
+  has one (`ValueCipher.derive_records_key`), so records that are encrypted in it can still be read after it is restored
+  from an older backup that lacks their own keys.
 
-A vault of a released version gets its copy at its next write.  The original is restored as soon as the copy is used.
+A vault from an earlier release gets its copy on its next write. Using the copy also restores the original.
 """
 
 from __future__ import annotations

@@ -2,14 +2,14 @@
 
 ::
 
-    vault.header               the commit point: names the generation in force
+    vault.header               the commit point: names the current generation
     vault-<generation>.db      the database, with SQLite's rollback journal beside it
     vault-<generation>.key     the key, in key-file mode
     vault-<generation>.copy    the header again, and the key (`header_copies`)
-    vault-<generation>.header  a proposed header: this generation is not in force yet, or it is to be removed
+    vault-<generation>.header  a proposed header: this generation is not committed yet, or is about to be removed
 
 A new generation is complete on disk before its header replaces ``vault.header`` in one step, and the old one is
-removed only after that.  A process that is killed at any point leaves one of the two in force.
+removed only after that.  A process that is killed at any point leaves one of the two as the current one.
 """
 
 from __future__ import annotations

@@ -20,10 +20,10 @@ from .wire import STORE, Mode
 
 
 class KeyModePin:
-    """The key modes that a vault may have, by ``FACTORYWAGER_VAULT_MODE`` and by what is set about its key.
+    """Checks a vault's key mode against ``FACTORYWAGER_VAULT_MODE`` and the key file and passphrase file settings.
 
     Args:
-        home: whose settings hold.
+        home: the vault's directory, which provides the settings.
     """
 
     def __init__(self, home: VaultDirectory) -> None:

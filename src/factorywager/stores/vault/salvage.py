@@ -44,8 +44,8 @@ class RepairResult(NamedTuple):
     """The result of a repair.
 
     Attributes:
-        entries: how many have their value.
-        pages: how many are damaged, so that entries of which nothing else is left cannot be named.
+        entries: the number of entries whose value is intact.
+        pages: the number of unrepairable pages. Entries that were entirely on them are missing from ``lost``.
         damaged_folder: the folder that has the damaged files now; ``None`` if nothing had to be moved.
     """
 

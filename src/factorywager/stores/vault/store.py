@@ -286,7 +286,7 @@ class VaultStore:
 
 
 class VaultStamps:
-    """The database's change counter, read anew for every stamp, which takes a few microseconds."""
+    """Provides the database's change counter as a stamp. Each stamp rereads it, which takes a few microseconds."""
 
     def __init__(self, access: VaultAccess) -> None:
         self._access = access

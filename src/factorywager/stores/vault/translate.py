@@ -1,4 +1,4 @@
-"""Translates the errors of the engine and the file system.  No others may leave the vault."""
+"""Translate SQLite and file system errors to `StoreError`, so that the vault never raises them directly."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which client a connection string is for, where clients disagree about the same option."""
+"""`Dialect`: which client a connection string was written for, since clients interpret TLS options differently."""
 
 from __future__ import annotations
 

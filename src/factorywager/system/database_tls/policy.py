@@ -19,7 +19,7 @@ class TlsMode(IntEnum):
 
 
 class UnverifiedServerError(Exception):
-    """A server asks for the password itself, and has not been verified; see `TlsPolicy.require_verification`."""
+    """An unverified server asked for the plaintext password; see `TlsPolicy.require_verification`."""
 
 
 class TlsPolicy(NamedTuple):

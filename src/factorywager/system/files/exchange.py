@@ -40,7 +40,7 @@ ContentMatcher: TypeAlias = Callable[[bytes], bool]
 
 
 class Permissions(NamedTuple):
-    """A file's mode, owner and group; each is ``None`` if unknown."""
+    """A file's mode, owner and group. The owner and group are ``None`` if unknown."""
 
     mode: int
     uid: int | None = None

@@ -1,4 +1,4 @@
-"""Hard links on Linux."""
+"""Replace hard-linked files with independent copies, on Linux."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""File systems without permissions, such as a Windows drive in WSL: chmod(2) succeeds there, and changes nothing."""
+"""Detect file systems that ignore permissions, such as a Windows drive in WSL, where chmod(2) has no effect."""
 
 from __future__ import annotations
 

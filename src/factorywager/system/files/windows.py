@@ -1,4 +1,4 @@
-"""Properties of files that only Windows has: the access list, and attributes (read-only, hidden, …)."""
+"""Windows file helpers: copy a file's ACL and attributes, and replace or remove a read-only file."""
 
 from __future__ import annotations
 

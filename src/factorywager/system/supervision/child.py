@@ -1,5 +1,6 @@
-"""Fork helpers: exec a program with our caller's descriptors, signal mask and process group, or clean up
-after we exit.
+"""Helpers for forked children: exec the supervised program, or clean up after this process exits.
+
+The program keeps our caller's descriptors, signal mask and process group.
 """
 
 from __future__ import annotations

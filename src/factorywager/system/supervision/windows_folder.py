@@ -30,7 +30,7 @@ _PAUSE: Final = 0.2  # seconds between two tries
 
 
 class WindowsFolder:
-    """Has the interface of `FolderFiles`.
+    """A private temporary folder for secret files, with the same interface as `FolderFiles`.
 
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: the folder cannot be created.

@@ -1,4 +1,4 @@
-"""Our standard output and error on Windows, as the targets of a program's filtered output."""
+"""Write a program's filtered output to our standard output and error on Windows."""
 
 from __future__ import annotations
 
