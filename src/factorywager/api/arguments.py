@@ -217,7 +217,7 @@ def _validate_factory_result(result: object) -> Secret:
 
 
 class _AwaitValue(Request[Secret]):
-    """Awaits what a coroutine function has returned, which only asyncio can."""
+    """A request that awaits the result of an async ``make`` function. It fails in the blocking API."""
 
     __slots__ = ("_awaitable",)
 

@@ -1,6 +1,6 @@
 """Find a program's project: from the current directory, or else from the program's own files.
 
-Timers, services and cron start a program in a different directory than its user does.
+The fallback is for timers, services and cron, which do not start a program in its project's directory.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ _INSTALLED: Final = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{o
 
 
 def list_program_files() -> Sequence[str]:
-    """The program's own files, without Python's and those of installed packages: those that call, the nearest first.
+    """Return the application's source files on the call stack, innermost first, without stdlib and site-packages.
 
-    Then come the settings of Django, which reads them before it configures anything, and the file that was started.
+    Django's settings module (which Django reads before it configures anything) and ``__main__`` come last.
     """
     files = []
     frame = sys._getframe(1)
@@ -42,7 +42,7 @@ def _is_program_file(file: str) -> bool:
 
 
 def list_search_folders(files: Sequence[str]) -> Iterator[str]:
-    """The current directory, if there is one, and those of some files, as they are named and without links."""
+    """Yield the current directory, then each file's directory, both as given and with symlinks resolved."""
     yield get_current_directory()
     seen = set()
     for file in files:

@@ -153,11 +153,11 @@ class Allowed(TypedDict, total=False):
     """Permissions for changes that are not made by default; docs/guides/sync.md explains when they are needed.
 
     Attributes:
-        prune: carry deletions over.
-        deletions: carry exactly so many over, however many there are.
-        adopt: the names of entries there that another owner manages, and this program shall manage from now on.
-        here, there: the names of entries whose conflict this side wins.
-        newer: the names of entries whose conflict the side wins that has written last, by its own clock.
+        prune: propagate deletions.
+        deletions: propagate exactly this many deletions, however large the number.
+        adopt: the names of remote secrets to take over from another owner.
+        here, there: the names of conflicting secrets for which the local or the remote value wins.
+        newer: the names of conflicting secrets for which the later write wins, by each store's own clock.
     """
 
     prune: bool

@@ -34,7 +34,10 @@ def get(operations: Operations, name: str) -> Flow[str | None]:
 
 
 def find_own_service(operations: Operations, shared: Ref) -> Flow[str | None]:
-    """The project's service, if it has an entry that the shared service has too: that one may be another project's."""
+    """Return the project's service if both it and the shared service have the secret, else ``None``.
+
+    The shared secret may belong to another project.
+    """
     with suppress(FactoryWagerError):  # the read that follows reports it
         for service in _list_project_services():
             project_ref = yield from find_stored_spelling(operations, Ref(service, shared.name))

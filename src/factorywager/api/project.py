@@ -156,7 +156,7 @@ def resolve(name: str, options: ProjectLookupOptions) -> Flow[str]:
 
 
 class ProjectValues(NamedTuple):
-    """Values by the names of their declarations, and which of them are secrets."""
+    """Resolved values by variable name, and the names of those that are secrets."""
 
     values: dict[str, str]
     secret: frozenset[str]

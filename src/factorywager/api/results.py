@@ -1,4 +1,4 @@
-"""The results of `Rotation` and `Sync`, which their add-ons fill in."""
+"""The result types of `Rotation` and `Sync`. The rotation and sync add-ons create them."""
 
 from __future__ import annotations
 

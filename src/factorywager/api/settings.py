@@ -66,11 +66,11 @@ class Settings:
 
 
 class SettingsField(NamedTuple):
-    """One field of such a class.
+    """One field of a dataclass or pydantic model.
 
     Attributes:
-        key: the argument for its value.
-        variable: the declaration.
+        key: the constructor's keyword argument.
+        variable: the name of the variable in the manifest.
         annotation: its type.
         required: whether it has no default.
     """

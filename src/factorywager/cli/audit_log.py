@@ -25,7 +25,7 @@ class OpenedLog(NamedTuple):
     """The user's audit log: its directory, its state, and the store that has its key.
 
     Attributes:
-        key_store: the store that has its key: the one that the user names, else the one that had it at the beginning.
+        key_store: the store given with ``--store``, or else the one recorded when the log was turned on.
     """
 
     directory: str

@@ -1,6 +1,6 @@
-"""`CommandSession`: the `Session` that commands get, connected to the code about projects, secrets and the vault.
+"""`CommandSession`: the concrete `Session` that every command receives.
 
-That code is imported only when it is needed, so that `fw get` stays fast.
+It imports the project, secret and vault modules lazily, so that `fw get` stays fast.
 """
 
 from __future__ import annotations

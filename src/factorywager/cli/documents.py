@@ -1,4 +1,4 @@
-"""The documents that the commands of several folders print."""
+"""The ``--json`` output types that several command packages share."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""`main`: from an argument list to an exit status.
+"""The command line's entry point: run an argument list and return an exit status.
 
-The statuses are those of ``errors.py``, and: 0 done, 70 a bug in this program, 130 stopped by Ctrl-C, 141 the reader of
-the output has gone away.
+The statuses are those of ``errors.py``, plus 0 (success), 70 (internal error), 130 (Ctrl-C) and 141 (broken pipe).
 """
 
 from __future__ import annotations
@@ -31,8 +30,8 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
     """The console script: run `main`, and end the process.
 
     Args:
-        words: put before the arguments; see ``helpers.py``.
-        run: the work of a program other than ``factorywager``.
+        words: arguments to insert before ``sys.argv[1:]``; see ``helpers.py``.
+        run: called instead of `run_line`.
 
     Collecting garbage during imports would take a tenth of a command's time, and finalizing the interpreter a quarter
     (measured with CPython 3.11).  The session is closed by then; the kernel frees the rest.

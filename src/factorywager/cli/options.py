@@ -379,12 +379,12 @@ class ReadingOptions(ProjectOptions):
 
 
 class ScopedOptions(ReadingOptions):
-    """The options of commands that hand a project's values to a program, or report which would be."""
+    """The options of commands that pass a project's variables to a program, or check them: adds ``--scope``."""
 
     scope: str | None = option("--scope", "NAME", "use only the variables in this scope of factorywager.toml")
 
 
 class InternalOptions(CommonOptions):
-    """The options of commands that can work in the services of this program itself (`model.ref`)."""
+    """The options of commands that can access FactoryWager's internal services (`model.ref`)."""
 
     internal: bool = flag("--internal", help="include FactoryWager's internal services")

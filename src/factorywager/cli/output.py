@@ -348,7 +348,7 @@ def adapt_program_name(text: str) -> str:
 def is_new_notice(text: str, *, mark: bool) -> bool:
     """Whether this user has not seen a notice yet.
 
-    A mark is an empty file, named after the text, in the platform's place for a program's state.  The text names its
+    A seen notice is recorded as an empty file in the state directory, named by the text's hash.  The text names its
     subject (a store, a directory, a reason), so a change of that is reported again.
 
     Args:

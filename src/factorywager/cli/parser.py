@@ -16,7 +16,7 @@ _NO_COMPLETERS: Final[Mapping[str, Completer]] = {}
 
 
 class _Formatter(argparse.RawDescriptionHelpFormatter):
-    """Help as wide as the terminal; an option's help begins where half of a narrow terminal is left for it."""
+    """Formats help to the terminal's width, with a smaller option column on narrow terminals."""
 
     def __init__(self, prog: str) -> None:
         super().__init__(prog, width=terminal_width(), max_help_position=min(24, terminal_width() // 3))

@@ -1,4 +1,4 @@
-"""`locate_program`: how the shell code that this program prints starts it again."""
+"""`locate_program`: the path by which generated shell code (hooks, completion) invokes this program."""
 
 from __future__ import annotations
 

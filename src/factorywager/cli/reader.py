@@ -1,8 +1,8 @@
 """Parse an argument list into a command name and its typed options.
 
-Options may stand before, between and after arguments; where these are another program's command line, before them only.
-An error repeats nothing that was typed and could be a secret: a mistyped line often has one in it.  `argparse` makes
-only the help and the completion (`parser.py`): importing it and building a parser adds a tenth to `factorywager get`.
+Options may appear anywhere, except after the start of another program's command line. Errors never echo input that
+could be a secret, because a mistyped line often contains one. `argparse` is used only for help and completion
+(`parser.py`): importing it and building a parser would make `fw get` a tenth slower.
 Source: docs/adr/0010-typed-options-and-results.md.
 """
 
@@ -21,7 +21,7 @@ from .registry import GROUPS, SPELLINGS
 
 
 class CommandLine(NamedTuple):
-    """An argument list, split.
+    """An argument list, split into the command's name and its arguments.
 
     Attributes:
         command: the command's name in the registry; the words found so far if they name no command.

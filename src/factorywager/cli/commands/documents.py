@@ -1,4 +1,4 @@
-"""The documents of `completion` and `version`."""
+"""The ``--json`` output types of `completion` and `version`."""
 
 from __future__ import annotations
 

@@ -55,9 +55,9 @@ def read_environ(process: str) -> list[bytes]:
 
 
 def read_context(process: str) -> tuple[Any, ...]:
-    """What a process may reach, and how an interpreter would start in it: equal for two that may act for each other.
+    """Return a process's privileges and interpreter startup settings. The daemon serves only clients that match it.
 
-    Landlock shows nowhere.  But it lets a process follow links in /proc only of those that it confines at least as much
+    Landlock is not visible in /proc, but a process can follow only the /proc links of processes at least as confined
     (`hook_ptrace_access_check` of Linux, security/landlock/task.c).  So the server follows the caller's here, and the
     caller proves that it can follow one of the server's.
 

@@ -1,4 +1,7 @@
-"""``factorywager-plain``: what the client executes when it has no answer, and to start the server."""
+"""``factorywager-plain``: the Python entry point that the C client executes.
+
+It starts the daemon, or runs a command that the daemon did not answer.
+"""
 
 from __future__ import annotations
 

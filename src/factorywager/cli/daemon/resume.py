@@ -1,4 +1,4 @@
-"""What the plain program does for a client that has already spent time, or already written output."""
+"""Finish a command that the C client began with the daemon: deduct the time it waited, or report its write error."""
 
 from __future__ import annotations
 

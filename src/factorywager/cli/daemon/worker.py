@@ -89,10 +89,10 @@ def _hand_over_paths() -> None:
 
 
 class _ClientOutput(Output):
-    """The output of a command, for the client.
+    """An `Output` that sends a command's output to the client's socket.
 
     Attributes:
-        report: tells the server of the answer.  It is called before the last piece, so before the next caller comes.
+        report: notifies the server of success. Called before the last frame, so before the next client connects.
     """
 
     def __init__(self, connection: socket.socket, report: Callable[[], None]) -> None:

@@ -1,4 +1,4 @@
-"""The word list of SLIP-0039: 1,024 words, each told from the others by its first four letters.
+"""The SLIP-0039 word list: 1,024 words, each uniquely identified by its first four letters.
 
 Copyright (c) 2018 Andrew R. Kozlik.  MIT licence: the same conditions as this project's own (LICENSE).
 """

@@ -39,11 +39,11 @@ _ITERATIONS: Final = 2500  # of each round, which the exponent doubles
 
 
 class Sheet(NamedTuple):
-    """One sheet, decoded.
+    """A decoded recovery sheet: one SLIP-0039 share.
 
     Attributes:
         identifier: random, the same on all sheets of a secret.
-        exponent: doubles the work of a guess at a passphrase; there is none.
+        exponent: SLIP-0039's iteration exponent, which slows passphrase guessing. Our sheets have no passphrase.
         number: of the sheet, from 0 on.
         needed: how many sheets are enough.
     """

@@ -1,7 +1,7 @@
-"""`Editor`: the user's editor on a file in a private folder, with all that the editor writes beside it.
+"""`Editor`: run the user's editor on a file in a private directory, which also holds the editor's temporary files.
 
 Sources: vim's starting.txt (`-n`, `-i`); nano(1); emacs' manual, "Reliable Saving"; VS Code's command line options.
-Editors that are not known here get nothing but the folder, which is also their `TMPDIR`.
+Other editors get no extra options. Every editor's `TMPDIR` is the private directory.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ _OPTIONS: Final[Mapping[str, Callable[[str], Sequence[str]]]] = {
 
 
 class Editor:
-    """An editor, and the file that it opens; `close` removes both the file and its folder, and so does our end.
+    """An editor and its temporary file. The file and its directory are removed by `close`, or when we exit.
 
     Args:
         confirm_disk: see `open_private_folder`.

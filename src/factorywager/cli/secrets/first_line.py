@@ -1,4 +1,4 @@
-"""The first line of a secret that is written as `pass` keeps them: the password, then fields and notes."""
+"""Read and replace the first line of a secret in `pass` format: the password, then fields and notes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which entry a name means, for every command and pattern, and which variable an entry holds.
+"""Map a name or pattern that the user typed to a stored entry, and an entry back to its variable.
 
 In a project's services, ``STRIPE_KEY`` and ``stripe-key`` mean the same entry. If both exist, a declared variable means
 the one that `run` uses, and with ``--service`` or a reference the exact name wins. Other services take names as given.
@@ -43,9 +43,7 @@ def resolve_for_reading(session: Session, name: str) -> Ref:
 
 
 def resolve_for_changing(session: Session, name: str) -> Ref:
-    """Like `resolve_for_reading`, but never an inherited profile's entry, and a shared one only for the
-    guide's fixed names.
-    """
+    """Like `resolve_for_reading`, but never an inherited profile's entry, and a shared one only if `is_fixed_name`."""
     if _is_exact(session, name):
         return session.ref_to_write(name)
     if (found := find_entry(session, name, reading=False)) is not None:

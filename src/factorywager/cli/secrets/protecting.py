@@ -1,7 +1,7 @@
 """Protect an entry, and delete the readable copies that FactoryWager has kept of it.
 
-The ciphertext is written first, and the readable versions are deleted last. While one of them is left, running the
-command again finds the remaining copies by it.
+The ciphertext is written first, and the readable versions are deleted last. If the command is interrupted, a second
+run uses those versions to find the remaining copies.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The documents of the `audit` commands."""
+"""The ``--json`` output types of the `audit` commands."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The document of `diff`."""
+"""The ``--json`` output type of `diff`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The documents of the commands for a manifest."""
+"""The ``--json`` output types of the `project` commands."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class Explained(TypedDict):
 
 
 class Allowed(TypedDict):
-    """The permission of a project's file to start commands and to load into a shell."""
+    """Whether a project's manifest is trusted to run commands and to load variables into a shell."""
 
     root: str
     profiles: list[str]

@@ -1,4 +1,4 @@
-"""Name the readable copies of a secret that `protect` cannot remove."""
+"""List the plaintext copies of a secret that `protect` cannot remove."""
 
 from __future__ import annotations
 

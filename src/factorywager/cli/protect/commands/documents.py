@@ -1,4 +1,4 @@
-"""The document of `protect`."""
+"""The ``--json`` output type of `protect`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The entries that `protect` changes, and the other places of the same variables."""
+"""Select the entries that `protect` changes, and find the other locations that hold the same variables."""
 
 from __future__ import annotations
 

@@ -10,7 +10,7 @@ from ....model import Secret
 
 
 class ValueFingerprint:
-    """A hash with a random key of its own: enough to recognize a value, and not enough to know it."""
+    """A hash of a value under a random key. It can recognize the value, but does not contain it."""
 
     def __init__(self, value: Secret) -> None:
         self._key = os.urandom(16)

@@ -1,8 +1,8 @@
-"""The clipboard of the terminal that shows this program, wherever it runs: xterm's control sequence OSC 52.
+"""Copy to the clipboard of the user's terminal, even over SSH, with xterm's OSC 52 control sequence.
 
 A terminal does not answer, so it cannot be known whether the value is on its clipboard, or what is there later.
 After a logout nothing reaches it, because sshd closes the terminal when the shell ends.
-tmux drops the sequence unless it is told otherwise, and has a command for it; GNU screen passes on what is wrapped.
+tmux drops the sequence by default, so its `load-buffer` command is used. GNU screen forwards it if wrapped in DCS.
 Sources: xterm's ctlseqs.ms, "Manipulate Selection Data"; tmux(1); the limit of screen's strings in its ansi.c.
 """
 
@@ -105,7 +105,7 @@ class TerminalClipboard:
 
 
 class TmuxClipboard(TerminalClipboard):
-    """The terminal that shows tmux, which knows whether it has a clipboard."""
+    """The outer terminal's clipboard, set through tmux, which knows whether that terminal supports OSC 52."""
 
     def wait(self, seconds: float) -> bool:
         time.sleep(seconds)

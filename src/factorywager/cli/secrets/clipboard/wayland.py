@@ -1,6 +1,6 @@
 """The clipboard of a Wayland compositor, by its data-control protocol: KWin, wlroots, COSMIC and others, but not GNOME.
 
-`wl-copy` speaks it too, but up to version 2.2.1 it first writes what it gets into a file in /tmp.
+`wl-copy` uses the same protocol, but up to version 2.2.1 it first writes its input to a file in /tmp.
 Sources: the Wayland protocol's "Wire Format" and wayland.xml; ext-data-control-v1.xml, whose requests and events are
 those of wlr-data-control-unstable-v1.xml; Klipper's x-kde-passwordManagerHint, which other clipboard managers heed too.
 """

@@ -1,4 +1,4 @@
-"""Windows' clipboard, by user32's functions: what is put there is kept out of its history, and off other machines.
+"""The Windows clipboard, through user32. Values are excluded from clipboard history and cloud sync.
 
 Source: Microsoft's pages "Clipboard Functions" and "Clipboard Formats" (Cloud Clipboard and Clipboard History Formats).
 """

@@ -24,10 +24,10 @@ class PendingDeclaration(NamedTuple):
     """The declaration of a variable whose value is about to be stored.
 
     Attributes:
-        variable: the one that programs get.
-        root: that of the project; ``None`` if the variable is not to be declared.
-        entry: the entry's name, if the variable does not lead to it.
-        profiles: the ones that the user has named.
+        variable: the environment variable's name.
+        root: the project's root directory; ``None`` if the variable is not to be declared.
+        entry: the entry's name, if it cannot be derived from the variable's.
+        profiles: the selected profiles.
     """
 
     variable: str

@@ -1,4 +1,4 @@
-"""The documents of the commands for entries."""
+"""The ``--json`` output types of the commands for individual secrets."""
 
 from __future__ import annotations
 

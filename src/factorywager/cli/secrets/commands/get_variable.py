@@ -1,4 +1,4 @@
-"""`get` in a project: a variable has the value that `run` delivers, wherever that comes from."""
+"""`fw get` in a project: return the value that `fw run` would pass for a variable, from whichever source."""
 
 from __future__ import annotations
 
