@@ -51,7 +51,7 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
 
 
 def select_field(operations: Operations, ref: Ref, value: Secret, field: str) -> Secret:
-    """The part of a value, which is wiped, that a JSON pointer names.
+    """Return the field of a value that a JSON pointer selects, and wipe the value.
 
     Raises:
         CorruptError: the value is not JSON, or has no such part.

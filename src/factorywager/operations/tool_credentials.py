@@ -1,4 +1,4 @@
-"""Find and read the credentials of tools, such as ``git:https://github.com``, which a manifest may name too."""
+"""Find and read the credentials that tools have stored, by names such as ``git:https://github.com``."""
 
 from __future__ import annotations
 

@@ -19,9 +19,8 @@ def list_deliverable(
     """The declared variables that may be delivered, in the order of the files.
 
     Args:
-        level: the destination: ``shell``, ``run``, ``broker`` or ``get``.  What may go to a shell may go to a command
-            too, and
-            so on; what is delivered ``broker`` reaches nothing else, and ``never`` nothing at all.
+        level: the destination: ``shell``, ``run``, ``broker`` or ``get``.  `DELIVERIES` lists the destinations
+            that each ``deliver`` setting allows.
         scope: the scope that sees them; ``None`` for all.
         only: if any, no others.
         except_: not these.

@@ -1,8 +1,8 @@
-"""The record of the variables that `fw` has set, which tells them from those that the user has set.
+"""Record which variables `fw` has set, so that a nested `fw` can tell them from the user's own.
 
-The record is one variable, with a keyed hash of each ``NAME=value``.  The key is in a private file, so the record
-reveals no value.  A variable that was changed since no longer matches, and none does where the key is out of reach, as
-in a container: those are the caller's own.  `inheritance` decides what a project makes of the others.
+The record is one environment variable with a keyed hash of each ``NAME=value``.  The key is in a private file, so the
+record reveals no value.  A variable counts as the caller's own if it has changed since, or if the key is unavailable,
+as in a container.  `inheritance` decides how a project treats the others.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""Records of the service of each folder that has migrated secrets but no manifest.
+"""Remember the service of each folder that has migrated secrets but no manifest.
 
-`migrate` records the service here, so that every command finds the entries from then on, also when the migration can no
-longer be undone.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.
-A record has its three lines twice: the format's number, the service, and the CRC-32 of both.
+`migrate` records the service here, so that every command finds the entries even after the migration's journal has
+expired.  The records mirror the folders' paths: ``folders/home+/alice+/shop+/service``.  A record is three lines (the
+format version, the service, and the CRC-32 of both), written twice in case one copy is damaged.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""The state of a shell's hook: the variables that it has loaded, and the files that it needs between two prompts.
+"""The shell hook's state between prompts: the variables that it has loaded, and its key and timestamp files.
 
-The state is a variable of the shell: the project, its digest, and for each variable a keyed hash of the value that was
-set.  The key is this user's, in a private file.  A variable that the user has changed since is not touched.  The former
-values of the variables are in the state too, encrypted with that key, for shells that are started within the project.
+The state is kept in a shell variable.  It holds the project's root, its digest, and a keyed hash of each loaded value,
+so that the hook can leave alone a variable that the user has changed since.  The key is in a private per-user file.
+The state also holds the variables' previous values, encrypted with that key, for subshells started in the project.
 """
 
 from __future__ import annotations

@@ -53,13 +53,13 @@ class _WindowsVariables(UserDict[str, str]):
 
 
 class InheritedEnvironment:
-    """An environment, as one project sees it.
+    """An environment, split into the caller's own variables and those that `fw` has set.
 
     Attributes:
         own: the caller's own variables.
-        origins: of all variables that `fw` has set.
-        replaceable: those of them that do not count as the caller's own.
-        reusable: those of these that may stand in for a value of this project.
+        origins: the origin of each variable that `fw` has set.
+        replaceable: the variables set by `fw` that do not count as the caller's own.
+        reusable: the replaceable variables that this project may reuse if it cannot read the value again.
     """
 
     def __init__(

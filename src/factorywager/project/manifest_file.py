@@ -33,7 +33,7 @@ _MODE: Final = 0o644  # it holds names, and is committed
 
 
 class ManifestChange(NamedTuple):
-    """A new version of a manifest, or the first one.
+    """A planned write that creates or replaces a manifest or another small file, and can be undone.
 
     Attributes:
         path: absolute.

@@ -1,4 +1,4 @@
-"""Choose the form of a secret's line, so that the project's loaders yield the value that they did before."""
+"""Choose what replaces an imported secret's line, so that the project's loaders still yield the same value."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class FormChoice(NamedTuple):
-    """The form of one line.
+    """Whether a secret's line becomes a comment or a reference, or keeps its value.
 
     Attributes:
         form: ``value`` if no form delivers it exactly, so that it has to stay in the file.

@@ -1,4 +1,4 @@
-"""Tell the user that a line in a dotenv file keeps a stored value from the program."""
+"""Warn when a line in a dotenv file overrides or disables a stored value."""
 
 from __future__ import annotations
 

@@ -54,7 +54,7 @@ def read_source(path: str) -> str:
 
 
 class DotenvFile(NamedTuple):
-    """One file, as it is now.
+    """The current contents of one dotenv file.
 
     Attributes:
         path: absolute, as its loaders name it; ``real_path`` is free of symbolic links.

@@ -13,7 +13,7 @@ from ...model.named_tuple import NamedTuple
 
 
 class DotenvLoader(NamedTuple):
-    """One loader.
+    """The behavior of one dotenv loader.
 
     Attributes:
         name: its name in the manifest.

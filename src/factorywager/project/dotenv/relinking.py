@@ -1,6 +1,6 @@
 """Turn a secret's comment into a reference once another dotenv file sets the variable too.
 
-Only the loader knows which files a command loads, so nothing else keeps both values in their places.
+Only the loader knows which files a command loads, so only a reference preserves the precedence between the two values.
 """
 
 from __future__ import annotations

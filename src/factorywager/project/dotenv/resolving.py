@@ -1,4 +1,4 @@
-"""The part of resolving that involves the caller's variables and the project's dotenv files."""
+"""The resolver's dotenv logic: when the caller's variable or a line in a dotenv file replaces a stored value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decide whether a program gets one variable directly, or whether that would override a file of its loader."""
+"""Decide whether to set a variable directly, or leave it unset because it would override one of the dotenv files."""
 
 from __future__ import annotations
 

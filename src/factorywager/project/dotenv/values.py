@@ -1,6 +1,7 @@
 """Read and expand values that are still in a dotenv file or are built from other variables.
 
-It reads only spellings on which loaders agree.  For any other, the answer is ``None`` and the loader does the work.
+Only syntax on which all loaders agree is supported.  For anything else the result is ``None``, and the value is left
+to the project's loader.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ _MAX_LENGTH: Final = 1 << 17  # characters of a value; a longer one fits into no
 
 
 class _UncertainError(Exception):
-    """Loaders differ on a value, or it has none."""
+    """The value is undefined, or loaders disagree on it."""
 
 
 def list_used_variables(text: str) -> list[str]:

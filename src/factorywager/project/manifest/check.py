@@ -1,4 +1,4 @@
-"""Compare one manifest with the grammar: report each unknown key and each value of a wrong form, with its place."""
+"""Validate one manifest against the grammar: report unknown keys and malformed values, with their positions."""
 
 from __future__ import annotations
 

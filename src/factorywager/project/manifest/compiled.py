@@ -79,7 +79,7 @@ class DotenvTable(NamedTuple):
 
 
 class BrokenGroup(NamedTuple):
-    """A rule over several declarations that does not hold.
+    """A ``[groups]`` constraint, such as ``exactly_one``, that is violated.
 
     Attributes:
         rule: its key in the group's table.
@@ -101,7 +101,7 @@ class BrokenGroup(NamedTuple):
 
 
 class Declaration:
-    """One declared name, with its keys in the active profiles.
+    """One declared variable, with its settings in the active profiles.
 
     Args:
         variable: the environment variable.

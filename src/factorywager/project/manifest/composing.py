@@ -17,18 +17,18 @@ _PART: Final = re.compile(r"\$\$|\$\{([A-Za-z_][A-Za-z0-9_]*)((?:\|[a-z0-9]*)*)\
 
 
 class TemplateInput(NamedTuple):
-    """A value that a composed text needs, and the filters it passes, in order."""
+    """A ``${NAME|FILTER}`` in a template: the variable, and the filters to apply in order."""
 
     name: str
     filters: tuple[str, ...] = ()
 
 
 class ComposeError(ValueError):
-    """A composed text that cannot be read.
+    """A syntax error in a ``compose`` template.
 
     Attributes:
-        offset: the character at which.
-        unknown_filter: a filter that was probably meant, or ``None``.
+        offset: the position of the error in the template, in characters from 0.
+        unknown_filter: the filter name that was not recognized; ``None`` for any other error.
     """
 
     def __init__(self, message: str, offset: int, unknown_filter: str | None = None) -> None:

@@ -15,7 +15,7 @@ _UNITS = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days", "w": "weeks
 
 
 class DueDate(NamedTuple):
-    """One date of a policy.
+    """The date on which a value is due for rotation, and why.
 
     Attributes:
         what: the key of the declaration that sets it.

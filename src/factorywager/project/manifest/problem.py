@@ -24,7 +24,7 @@ class FilePosition(NamedTuple):
 
 
 class ManifestProblem(NamedTuple):
-    """One mistake.
+    """One error or warning in a manifest.
 
     Attributes:
         message: one clause, in lower case.

@@ -1,7 +1,7 @@
 """Write declarations as TOML, and add them to a manifest without changing any other byte.
 
-A table may stand anywhere in TOML, so a declaration is put after the last one, before the table that follows it.  No
-library that rewrites TOML is needed for that; the result is read again, and must have the old values and the new one.
+TOML allows tables in any order, so a new declaration is inserted as text after the last existing one.  That needs no
+TOML-editing library.  Every edit is verified by parsing the result and comparing it with the expected values.
 """
 
 from __future__ import annotations

@@ -1,6 +1,4 @@
-"""`find_file_references`: the files in which a migration has put references to an entry, and which still
-contain them.
-"""
+"""Find the files that still contain a reference that a migration wrote for an entry."""
 
 from __future__ import annotations
 

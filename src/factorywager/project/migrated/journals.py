@@ -1,4 +1,4 @@
-"""Read the journals of migrations, together with the fields that are stored beside them."""
+"""Read the journals of migrations, including the fields that are stored as attachments."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Read the migration records of version 1.3.8 in the current format.
+"""Convert the migration records that version 1.3.8 wrote to the current format.
 
-They are in the same vault, under other names and without items.  A command that only reads converts them in memory; the
-first one that takes the lock converts them permanently, in one transaction, so that each run is in one of the two
-forms.
+Legacy records share the vault with current ones, but have different names, and their journals have no ``items``.
+Read-only commands convert them in memory.  The first command that takes the lock rewrites them all in one transaction,
+so no migration is ever half converted.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The items of a migration's journal: one record for each file and its values' fingerprints."""
+"""The schema of a migration's journal: a record for each file and each value, and the journal's attachments."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class EntryRecord(NamedTuple):
-    """One value.
+    """The journal's record of one migrated value.
 
     Attributes:
         key: its name in the file.
@@ -39,7 +39,7 @@ class EntryRecord(NamedTuple):
 
 
 class FileRecord(NamedTuple):
-    """One file: the item of a migration's journal.
+    """The journal's record of one migrated file.
 
     Attributes:
         given: as the user named it; ``None`` for the environment.
@@ -59,7 +59,7 @@ class FileRecord(NamedTuple):
         manifests: the paths of those that the migration wrote.
         moved: the old and new paths of the migration's files, if their folder has moved.
 
-    The fields from ``folder`` on are kept beside the journal; see `attachments`.
+    The fields from ``folder`` on are stored as attachments of the journal; see `migration.attachments`.
     """
 
     given: str | None

@@ -79,7 +79,7 @@ class VariableDraft:
 
 
 class DeclarationDrafts:
-    """Collects drafts, strongest source first: a later source only adds to them.
+    """Collects draft declarations. Add sources in order of precedence: later ones only fill gaps.
 
     Args:
         directory: the project's, absolute; programs read its ``.env``, and not those of others.

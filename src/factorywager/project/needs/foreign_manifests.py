@@ -1,6 +1,6 @@
 """Read other tools' manifests: ``secretspec.toml`` and ``fnox.toml``.
 
-Values, ciphertexts and defaults in them are not taken; the fact that there is a default is.
+Values, ciphertexts and defaults are never copied.  A default only makes its variable optional.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class IncludedFile(NamedTuple):
 
 
 class ForeignDeclaration(NamedTuple):
-    """One variable of another tool's manifest, with the keys of ours.
+    """A variable from another tool's manifest, translated to the keys of `factorywager.toml`.
 
     Attributes:
         groups: the groups that it belongs to, each with its rule.

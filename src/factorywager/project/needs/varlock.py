@@ -1,7 +1,7 @@
-"""varlock's ``.env.schema``: items, and decorators in the comments around them (varlock.dev, "@env-spec").
+"""Read varlock's ``.env.schema``: variables, and the decorators in their comments (varlock.dev, "@env-spec").
 
-An item is public only if the file marks it so literally.  If a condition, a function or a mistake leaves that open, it
-is a secret.
+A variable is public only if the file says so literally.  If a condition, a function or a syntax error makes that
+uncertain, it is treated as a secret.
 """
 
 from __future__ import annotations

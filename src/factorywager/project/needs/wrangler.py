@@ -1,7 +1,7 @@
-"""Read the configuration of Cloudflare's Workers: the secrets that it requires.
+"""Read the required secrets from a Cloudflare Workers configuration.
 
-`wrangler dev` and Cloudflare's plugin for Vite give a Worker the variables of `.env`, and those of their environment
-only if ``CLOUDFLARE_INCLUDE_PROCESS_ENV`` asks for that; while there is a `.dev.vars`, they read nothing else
+`wrangler dev` and Cloudflare's Vite plugin give a Worker the variables in `.env`.  They pass on the process environment
+only if ``CLOUDFLARE_INCLUDE_PROCESS_ENV`` is set.  If `.dev.vars` exists, they read nothing else
 (developers.cloudflare.com, "Environment variables and secrets").
 
 .. versionadded:: 1.4

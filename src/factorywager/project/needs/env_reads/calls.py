@@ -1,4 +1,4 @@
-"""PHP, Java, Kotlin, C#, Rust, Elixir and Prisma: calls such as ``getenv("NAME")``, with the name as it is written.
+"""PHP, Java, Kotlin, C#, Rust, Elixir and Prisma: calls such as ``getenv("NAME")`` with a literal name.
 
 .. versionadded:: 1.4
 """

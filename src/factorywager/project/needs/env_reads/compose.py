@@ -1,4 +1,4 @@
-"""Compose files: ``${NAME}`` in values, and variables that services take by name (compose specification, 12 and 5)."""
+"""Compose files: ``${NAME}`` in values, and variables passed through by name (Compose specification, 12 and 5)."""
 
 from __future__ import annotations
 

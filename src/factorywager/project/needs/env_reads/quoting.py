@@ -1,8 +1,8 @@
 """Blank out the comments and string contents of source code, keeping every character's position.
 
-An expression over what is left sees code only.  A string keeps its quotes, and `BLANK` stands for each character in it,
-so that an expression can match ``ENV["…"]`` and take the name from the text itself.  Code within a string (``${…}``,
-``#{…}``) stays, because it runs.
+A regular expression then sees only code.  A string keeps its quotes, and each character in it becomes `BLANK`, so a
+pattern can match ``ENV["…"]`` and read the name from the original text.  Interpolated code (``${…}``, ``#{…}``) is
+kept, because it runs.
 """
 
 from __future__ import annotations

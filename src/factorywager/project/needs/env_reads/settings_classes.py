@@ -1,7 +1,7 @@
-"""Classes of settings, whose fields a library fills from variables: pydantic's, and this library's own.
+"""Find the variables that settings classes read: pydantic's ``BaseSettings``, and this library's `Settings`.
 
-The library composes the names: of a prefix, the field, and the fields of its model if there is a delimiter for them
-(pydantic-settings, "Parsing environment variable values").
+A variable's name is the prefix plus the field's name.  With a nested delimiter, the fields of nested models are
+appended (pydantic-settings, "Parsing environment variable values").
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class _NamingOptions(NamedTuple):
 
 
 class SettingsClasses:
-    """The classes of one file.
+    """The settings classes in one Python file.
 
     Args:
         module: knows what the file imports, and its constants.
