@@ -1,7 +1,7 @@
-"""`Project`: the effective manifest of a directory, for the named profiles.
+"""`Project`: the effective manifest of a directory, for the selected profiles.
 
-Compiling takes some 20 ms, most of it `tomllib`'s import and the checks.  So the result is cached in a private
-directory, and used while every file that was looked at is as it was: there or not, with its size and times.
+Compiling takes about 20 ms, mostly to import `tomllib` and to validate. So the result is cached in a private
+directory, and reused until one of the files that were checked appears, disappears, or changes its size or times.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ class Project(NamedTuple):
     Attributes:
         root: the directory to which its manifests apply.
         manifest: the effective one.
-        digest: a hash of the effective manifest, in hexadecimal; `allow` is for this state.
-        warnings: the oddities of its manifests, one line each.
-        present, absent: the paths that were looked at: where there is a file, and where there is none.
+        digest: a hash of the effective manifest, in hexadecimal; `fw allow` approves this hash.
+        warnings: non-fatal problems in its manifests, one line each.
+        present, absent: the paths that the manifest search checked, split by whether the file exists.
         directory: that of the nearest manifest.
         profiles: all that the manifests define, whether they are active or not.
         branch: the git branch from which its manifest was read, because the checked-out one lacks it; else empty.

@@ -1,14 +1,15 @@
-"""`Resolver`: finds the values of a project's declarations; every command and the library read them only here.
+"""`Resolver`: finds the values of a project's declarations. Every command and the library read them through it.
 
-For each declaration the sources of its chain are asked in order, and the first that has it wins.  A source that
-*failed* ends the search with its error, unless the link says ``on_failure = "next"``; one that *does not have it* does
-not.  Then the stored form becomes the delivered one (`project.manifest.conversion`).  Without a value there is the
-default, then a generated value.  Composed values come last, in the order in which they need each other.
+The sources in a declaration's chain are queried in order, and the first that has the value wins. A source without the
+value is skipped. A source that *fails* ends the search with its error, unless its chain item has
+``on_failure = "next"``. The stored value is then converted for delivery (`project.manifest.conversion`). If no source
+has one, the default is used, or else a value is generated. Composed values are built last, in dependency order.
 
-Under a ``[dotenv]`` table, a variable's line gives the value if no source has one, and for a program in any case.
+For a variable under a ``[dotenv]`` table, its line in the dotenv file is the fallback. When starting a program
+(``files_first``), that line takes precedence.
 
-Each source is asked at most once for everything that it may have, and sources that wait are asked side by side, under
-one deadline.  Only a store is asked again, for the missing values under their variables' names.
+Each source gets one query for all the values that it may have, and blocking sources are queried concurrently, under one
+deadline. Only a store gets a second query, which looks for the missing values under their variable names.
 """
 
 from __future__ import annotations
@@ -62,11 +63,11 @@ class Resolver:
     Args:
         project: the project.
         operations: the store in use.
-        environment: the variables for programs that are started and, if `fw` has not set them, for the source ``env``.
+        environment: passed to the programs that it starts. The ``env`` source reads those that `fw` did not set.
         timeout: seconds for one call, all sources together; ``None`` for no limit.
         ask: prompts for a value, hidden; ``None`` if prompts are not possible.
-        allowed: whether the project's manifests may start programs and read files outside of the project; asked only if
-            they want to.
+        allowed: whether the project's manifests may start programs and read files outside of the project; called only
+            when they try to.
         settings: for further stores; by default those of this process.
         leases: obtains credentials for one run of a program; only callers that run one have it.
 

@@ -1,8 +1,8 @@
-"""Records of the team's value that a user meant to replace by setting their own.
+"""Records that a user deliberately overrode the team's value with their own.
 
-A member who never had a copy of a secret has no common state with the team file, so `fw team push` could not tell
-their change from a conflict. A record holds the date that the team's entry had at that moment, and nothing about a
-value. It is a cache: without it, the push reports a conflict.
+A member who never had a copy of a secret shares no history with the team file, so `fw team push` could not tell their
+change from a conflict. A record holds only the modification time that the team's entry had at that moment. It is a
+cache: without it, the push reports a conflict.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""`Trust`: the projects that may start commands and load into a shell, because their user has allowed them.
+"""`Trust`: which projects the user has allowed to run commands and to load variables into a shell.
 
-A manifest comes with a clone.  Its declarations are harmless; the commands that it names, and a shell that loads it at
-every prompt, are not.  A user allows the current effective manifest; any change of that, such as a pull, revokes the
-permission, as direnv does for a changed ``.envrc``.
+A cloned repository brings its own manifest. Its declarations are harmless, but its commands, and loading it at every
+shell prompt, are not. `fw allow` approves the current effective manifest. Any change to it, such as a pull, revokes
+the permission, as direnv does for a changed ``.envrc``.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Open KeePass databases in a separate process, because neither pykeepass nor a thread can be interrupted.
 
-A database itself sets the work that its key takes, and its content may unpack to a thousand times its size.  So the
-process ends at the deadline, and has a bounded memory on Linux.
+A database chooses the cost of its own key derivation, and may decompress to a thousand times its size. So the process
+is killed at the deadline, and its memory is limited on Linux.
 """
 
 from __future__ import annotations

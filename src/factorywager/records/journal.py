@@ -53,7 +53,7 @@ class Journal(NamedTuple, Generic[Item]):
 
     @property
     def unfinished(self) -> bool:
-        """Whether the run was interrupted, unless it is going on."""
+        """Whether the run is still in progress, or was interrupted."""
         return self.stage is not Stage.DONE
 
 
@@ -197,8 +197,9 @@ def _resolve_home() -> str:
 
 
 def get_owning_ref(protected: Mapping[str, Ref], name: str) -> Ref:
-    """Return the entry that a kept value is encrypted for; those that `JournalWriter.save_value` adds
-    belong to the first.
+    """Return the protected entry that a saved value is encrypted for.
+
+    Values added later by `JournalWriter.save_value` use the run's first protected entry.
     """
     return protected.get(name) or next(iter(protected.values()))
 

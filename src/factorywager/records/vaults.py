@@ -160,8 +160,8 @@ def explain_vault_errors(what: str, directory: str, loss: str) -> Iterator[None]
 def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
     """Rekey all record vaults whose keys are in ``store``, a vault that has just been rekeyed.
 
-    The old key of that vault and a copy of it open its entries, and so the keys of the records: without new ones, also
-    what is written down after the rekey.
+    An old copy of that vault and its old key reveal the record vaults' keys. Unless those change too, they would also
+    decrypt records that are written after the rekey.
 
     Raises:
         StoreError: some could not be rekeyed; the message names them.

@@ -1,9 +1,9 @@
-"""Ask the surrounding broker for a placeholder in exchange for a tool's credentials.
+"""Exchange a tool's credentials for a placeholder, from the broker that this process runs behind.
 
-The value reaches the broker in a request to a host name that only the broker answers, with the session's password and
-certificate: every process of the run has both in its environment, while tools close the pipes and sockets that they
-inherit. This reveals no value: the broker answers only with placeholders, and another program that has taken over its
-port has no certificate.
+The value is sent in an HTTPS request to a host name that only the broker answers, using the session's password and
+certificate. Every process of the run has both in its environment, whereas tools close inherited pipes and sockets.
+No value can leak: the broker responds only with placeholders, and a program that takes over its port lacks the
+certificate.
 """
 
 from __future__ import annotations

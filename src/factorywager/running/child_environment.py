@@ -24,7 +24,7 @@ class EnvironmentRequest(NamedTuple):
     """The user's choice of variables.
 
     Attributes:
-        files: .env files; a later one's variables stand above an earlier one's.
+        files: .env files; later ones override earlier ones.
         only: the only variables that are given; all if empty.
         excluded_names: variables that the program may not see.
         inherit: whether the program gets the caller's environment.
@@ -44,9 +44,9 @@ class ChildEnvironment(NamedTuple):
     Attributes:
         environment: all variables.
         secret: the values that are secrets, by the variables that hold them.
-        file_literals: the variables that a file of variables holds as they are.
+        file_literals: the variables that were set from a dotenv file.
         unresolved: the variables whose references were not followed (`EnvironmentRequest.resolvable`).
-        spellings: the names as the files and the manifest have them; see `respell_names`.
+        spellings: the names in their original case, for Windows; see `respell_names`.
     """
 
     environment: dict[bytes, bytes]

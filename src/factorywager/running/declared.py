@@ -30,11 +30,11 @@ class DeclaredValues(NamedTuple):
         withheld: the variables that the program may not see.
         known: the declarations that were looked for, and the variables that hold files' paths.
         overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
-        is_imported: whether a ``[dotenv]`` table governs any, so that the files' values count too.
-        settings: those of its dotenv files, unless they are left to a loader.
+        is_imported: whether a ``[dotenv]`` table governs any variable, so that dotenv files supply values too.
+        settings: the non-secret variables of its dotenv files, unless the program's own loader sets them.
         spellings: the names as the project has them; see `respell_names`.
-        choice, services: for the record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
-        replaced: the variables that `fw` has set before and that must not stay.
+        choice, services: for the delivery record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
+        replaced: inherited variables that an earlier `fw` set, and that must be removed.
     """
 
     values: Mapping[bytes, bytes]

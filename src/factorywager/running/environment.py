@@ -1,8 +1,8 @@
 """The environment of a program that `run` starts.
 
-Everything is bytes: an environment need not be text in any encoding (environ(7)).  The program sees its caller's
-variables and those that it is given, and nothing else of this program's: no key, no passphrase, no name that its scope
-leaves out, and no copy of such a value that another tool keeps for itself.
+Names and values are bytes, because an environment need not be valid text (environ(7)). The program gets its caller's
+variables plus those that `fw` delivers. It never gets FactoryWager's keys or passphrases, variables outside its scope,
+or the copies of such values that tools like direnv keep in a variable of their own (a "stash").
 """
 
 from __future__ import annotations

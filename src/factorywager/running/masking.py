@@ -95,9 +95,10 @@ def choose_finder() -> Callable[[Sequence[SearchPattern]], PatternFinder]:
 
 
 class LazyEngineFinder:
-    """Searches for each text separately, and switches to `MaskEngine` once there is enough output.
+    """Searches for each pattern separately, and switches to `MaskEngine` once there is enough output.
 
-    That takes 20 ms for a few hundred texts, as long as a megabyte without it, and most programs print little.
+    Compiling a few hundred patterns takes 20 ms, as long as searching a megabyte without the engine, and most programs
+    print little.
 
     Args:
         threshold: how many bytes are searched without the engine.

@@ -1,9 +1,9 @@
-"""Give npm and pnpm the credentials that `fw integrate` has moved out of their file.
+"""Give npm and pnpm the credentials that `fw integrate` has moved out of ``.npmrc``.
 
-They are variables that are named like npm's settings, ``npm_config_//HOST/:_authToken``.  dash drops variables with
-such names, so an npm within a script would have none.  Where files can be in memory, npm gets its global file there
-instead, with the credentials in it: pnpm 9 and 10 read it too, and programs go on writing the user's own file.  pnpm
-from 11.6 on reads the variables (its ``config/reader``), and no global file.
+They are passed as variables such as ``npm_config_//HOST/:_authToken``. dash drops variables with such names, so an npm
+started by a script would not get them. Where in-memory files are available, npm instead gets an in-memory copy of its
+global configuration file, with the credentials added. pnpm 9 and 10 read that too, and writes still go to the user's
+own file. pnpm 11.6 and later read the variables (its ``config/reader``), and no global file.
 """
 
 from __future__ import annotations

@@ -53,8 +53,8 @@ class RunPlan(NamedTuple):
         masks_output: whether secrets are hidden in the command's output.
         is_empty: whether the command gets nothing, and the user has not been told why.
         overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
-        advice: warnings about the files that a script need not see on every run.
-        mentions: facts that anyone needs to see only once.
+        advice: warnings about dotenv files, shown on every run at a terminal, and otherwise once per directory.
+        mentions: notices that are shown once per directory.
     """
 
     command_input: CommandInput

@@ -1,4 +1,4 @@
-"""The variables whose values are references, and the values that these stand for."""
+"""Find the variables whose values are references, and resolve them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Templates: ``{{ NAME }}`` stands for a declared variable, ``{{ fw://SERVICE/NAME }}`` for an entry.
 
-``{{ NAME|percent }}`` puts the value through one of the `filters` first.  ``{{{{`` is ``{{``.  Any other
-text passes unchanged; what a value holds is never read again.
+``{{ NAME|percent }}`` puts the value through one of the `filters` first.  ``{{{{`` is a literal ``{{``.
+All other text is unchanged, and inserted values are not expanded again.
 """
 
 from __future__ import annotations

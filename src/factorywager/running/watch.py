@@ -1,8 +1,8 @@
-"""`RunWatch`: notice for `run --watch` that a command would get different values now.
+"""`RunWatch`: detects for `run --watch` that a command's values have changed.
 
-A change is only a reason to look: the store reports those of every entry, and an editor writes a file several times.
-The values that the command would get now decide.  If they cannot be read, because a file is half written or the store
-is locked, the command stays as it is.
+A change event only triggers a reload, because the store reports changes to every entry, and editors write a file
+several times. The command is restarted or signaled only if the reloaded values differ. If they cannot be read, because
+a file is half written or the store is locked, it keeps running.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class RunWatch(Generic[T]):
     Args:
         operations: the store.
         signal_: the signal that the command gets when there is a change.
-        restarts: whether it ends then.
+        restarts: whether the command is restarted, or only signaled.
         reload: finds the input that the command would be given now; called on a thread.
         paths: the files that matter, as they were last read.
         report: shows a line to the user.

@@ -14,11 +14,11 @@ from ...operations import Operations
 
 
 class ReferenceResults(NamedTuple):
-    """The results for several references; one that is in neither mapping leads to no entry.
+    """The results for several references. A reference that is in neither mapping was not found.
 
     Attributes:
         values: the values; the caller wipes them.
-        failures: the errors of entries that could not be read, or that the caller may not reach.
+        failures: the errors for entries that could not be read, or that the caller may not access.
     """
 
     values: dict[Reference, Secret]

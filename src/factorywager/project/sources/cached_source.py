@@ -13,15 +13,15 @@ from .source import Source, SourceAnswer
 
 
 class CachedSource:
-    """A source, with a cache of the values that it had within the last ``seconds``.
+    """Wraps a source, and caches its values for ``seconds``.
 
-    An entry holds the time at which the source was asked, and below it the value.  A value that is too old is not used,
-    even if the source fails.
+    A cache entry is a line with the time of the query, followed by the value. An expired value is never used, even if
+    the source fails.
 
     Args:
-        operations: the store that keeps the values.
-        service: the cache's own, without other entries.
-        writes: whether new values are kept; a mere check of a project changes nothing.
+        operations: the store that holds the cache.
+        service: a service that is used only for this cache.
+        writes: whether to cache new values. Commands that only check a project change nothing.
     """
 
     may_block = True

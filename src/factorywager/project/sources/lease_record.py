@@ -26,7 +26,7 @@ class LeaseRecord(NamedTuple):
         project: the project's name.
         kind: the kind of issuer: ``openbao``, ``command``, or one of `ISSUERS`.
         means: the issuer's configuration: everything it needs besides the key.
-        holder: the name of the file that the run with this lease locks.
+        holder: the name of the lock file of the run that holds this lease.
     """
 
     source: str

@@ -22,12 +22,12 @@ class LeaseProvider(Protocol):
 
 
 class LeaseSource:
-    """A lease, of which each declaration names a part.
+    """A source backed by one lease. Each declaration selects one of its fields, such as the password.
 
     Args:
-        leases: those of the run; ``None`` if the caller cannot renew and revoke them.
-        allowed: whether the project may have credentials made.
-        auth: the credentials that its issuer asks for.
+        leases: obtains the run's leases; ``None`` if the caller cannot renew and revoke them.
+        allowed: whether the project may request leases.
+        auth: looks up the credentials that the issuer requires.
     """
 
     may_block = is_text = False

@@ -1,4 +1,6 @@
-"""Replace references in the values of sources: once, and only with values that the project may reach."""
+"""Expand the references in sources' values. Expansion is not recursive, and is limited to entries that the project may
+read.
+"""
 
 from __future__ import annotations
 

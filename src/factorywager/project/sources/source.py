@@ -1,7 +1,7 @@
-"""`Source`: a source of a project's values, asked for many of them at once.
+"""`Source`: the interface for reading many of a project's values at once.
 
-If a source *does not have* a value, the next one of the chain is asked.  One that *failed* (locked, slow, denied,
-unreachable, damaged) raises, or reports it for a single value: then it may have the value.
+If a source *does not have* a value, the search moves on to the next one in the chain. A source that *fails* (locked,
+slow, denied, unreachable, damaged) might have the value, so it raises, or reports an error for that one value.
 """
 
 from __future__ import annotations
@@ -51,11 +51,10 @@ class Source(Protocol):
 
     Attributes:
         name: its name in the manifest.
-        may_block: whether it waits for something outside of this process, so that it is asked beside others.
-        is_expensive: whether each value costs something (a person's time, a program), so that it is only asked for
-        values
-            that no earlier source has.
-        is_text: whether its values are texts that a person wrote, in which references may stand anywhere.
+        may_block: whether it waits for I/O. Such sources are queried concurrently.
+        is_expensive: whether each value costs a prompt or a subprocess. Such a source is only queried for values that
+            no earlier source has.
+        is_text: whether its values are hand-written text, which may contain references at any position.
     """
 
     name: str
@@ -113,7 +112,7 @@ class EnvironmentSource:
 
 
 class AbsentSource:
-    """A file that is not there."""
+    """A file source that is treated as if its file did not exist."""
 
     may_block = is_expensive = is_text = False
 
@@ -130,7 +129,7 @@ class AbsentSource:
 
 
 class FailedSource:
-    """A source that cannot be opened: its provider is not installed, its file may not be read."""
+    """Replaces a source that could not be opened, such as one whose provider is missing. `read` raises the error."""
 
     may_block = is_expensive = is_text = False
 

@@ -1,4 +1,4 @@
-"""The documents of `inject`, `export --all` and `hook`."""
+"""The types of the ``--json`` output of `inject`, `export --all` and `hook`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """An output format of `fw export`, and the names and values that it can hold.
 
-A reader gets each value as it is.  A value that the form cannot hold is an error that names its variable.  A name that
-the reader keeps for itself is left out, with a remark.  A value that only some readers get as it is has a remark, too.
+The program that reads the output must get each value unchanged. A value that the format cannot represent is an error
+that names its variable. A name that the reader reserves is skipped with a warning. A value that only some readers
+parse correctly also gets a warning.
 """
 
 from __future__ import annotations

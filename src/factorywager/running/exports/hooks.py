@@ -1,9 +1,10 @@
 """Shell code that loads a project's variables at the prompt, and unloads them again.
 
-The shell asks the program only when something has changed: the directory, or a file that rules it.  If Ctrl-C ends the
-program then, the next prompt has it unload what belongs elsewhere, which needs no store.  The shell itself
-keeps the former value of a variable, in a variable that it does not export.  A shell that is started within the project
-does not have that variable, and gets the former value from the program (`ShellHook.restore`).
+The hook calls `fw` only when the directory or a watched file has changed. If Ctrl-C interrupts that call, the next
+prompt calls it with ``--unload``, which removes the previous project's variables and needs no store.
+
+The shell saves each overwritten value in an unexported variable. A subshell started inside the project does not
+inherit that, so it gets the previous value from `fw` (`ShellHook.restore`).
 """
 
 from __future__ import annotations
@@ -149,12 +150,12 @@ use_factorywager() {
 
 
 class WatchedFiles(NamedTuple):
-    """The files that the shell looks at before it asks again.
+    """The files that the hook checks to decide whether to call `fw` again.
 
     Attributes:
-        stamp: a file that was written when the program was asked; a file is changed if it is newer.
-        files: those that were there.
-        absent: those that were not, and would matter.
+        stamp: a file written at the last call; any newer file has changed.
+        files: the files that existed then.
+        absent: paths that did not exist, and would matter if they appeared.
     """
 
     stamp: str
@@ -174,7 +175,7 @@ class ShellHook(NamedTuple):
         unexport: stops exporting variables that were not exported before.
         watch: notes the files to look at.
         state: exports the state, or removes it.
-        end: stands behind everything else, where the shell goes on after Ctrl-C.
+        end: a final marker, so that a shell that continues after Ctrl-C can tell that the output is complete.
     """
 
     script: str

@@ -1,6 +1,6 @@
 """Files that password managers import, with every entry of a store: Bitwarden, 1Password and KeePass.
 
-Each is as complete as its reader allows: an entry that the reader would reject, or change, is named with the reason.
+An entry that the importing program would reject or alter is reported, with the reason.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Names that a shell or CI runner reserves: setting one fails, changes something else, or has no effect.
+"""Names that a shell or CI runner reserves: setting one fails, has a side effect, or is ignored.
 
-A shell that fails at such a name does not read what follows it; root's zsh becomes the user that ``UID`` names.  The
-tests ask each shell for all its names.
+A shell that fails on such a name skips the rest of the script, and a root zsh switches to the user that ``UID`` names.
+The tests check these lists against each real shell.
 """
 
 from __future__ import annotations

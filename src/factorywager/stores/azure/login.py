@@ -1,4 +1,4 @@
-"""`AzureLogin`: the user's login to Azure, for any resource: a service principal of the environment, or ``az``."""
+"""`AzureLogin`: gets a token for any Azure resource, as the environment's service principal or through ``az``."""
 
 from __future__ import annotations
 

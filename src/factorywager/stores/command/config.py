@@ -1,6 +1,6 @@
 """`StoreCommands`: the commands with which another program reads, writes and lists the secrets that it keeps.
 
-A table of ``stores.toml``, named as the store shall be::
+Each table in ``stores.toml`` defines a store of that name::
 
     [pass]
     get = ["pass", "show", "{entry}"]
@@ -36,9 +36,9 @@ class StoreCommands(NamedTuple):
         get: prints a value.
         set: stores its standard input; ``None`` if nothing may be written, as with ``delete``.
         list: prints the entries, one a line; ``None`` if they cannot be listed.
-        missing: what the program complains of if there is no such entry.
-        entry: how it names an entry.
-        line: how a line of the list names one.
+        missing: the text in the program's error output that means "not found".
+        entry: the template for the program's name of an entry.
+        line: the template for a line of the output of ``list``.
     """
 
     get: Sequence[str]

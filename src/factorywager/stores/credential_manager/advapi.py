@@ -1,7 +1,7 @@
-"""advapi32's credential functions (wincred.h), by ctypes: a credential is borrowed, and wiped before it is freed.
+"""ctypes bindings for advapi32's credential functions (wincred.h). Each credential is wiped before it is freed.
 
-Only the wide functions, only generic credentials, and blobs as they are: pywin32's and pywin32-ctypes' wrappers take
-text and write UTF-16, which Bun cannot read.
+They cover only the wide-character functions and generic credentials, and pass blobs as raw bytes. The wrappers in
+pywin32 and pywin32-ctypes take text and write UTF-16, which Bun cannot read.
 """
 
 from __future__ import annotations
