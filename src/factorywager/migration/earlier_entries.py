@@ -1,7 +1,8 @@
-"""`find_earlier_entries`: where an earlier migration stored the secrets of a password manager's items.
+"""`find_earlier_entries`: find the entries in which an earlier migration stored a password manager's items.
 
-An item's name depends on the export and on the release: ``Gmail.password`` becomes ``Gmail.alice.password`` beside a
-second account, and version 1.4 numbered the two.  Existing entries are never renamed, because programs know them.
+An item's entry name depends on the export and on the release: ``Gmail.password`` becomes ``Gmail.alice.password`` once
+there is a second account, and version 1.4 numbered the two instead.  Existing entries are never renamed, because
+programs refer to them.
 """
 
 from __future__ import annotations

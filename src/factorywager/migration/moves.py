@@ -1,7 +1,7 @@
-"""Find the migrations of a project from any of its folders, also after the project was moved or renamed.
+"""Find a project's migrations from any of its folders, even after the project was moved or renamed.
 
-A record follows the project only if its files are gone from their old place.  Otherwise this folder is a copy, and the
-record belongs to the original.
+A journal follows the project only if its files are gone from their old location.  Otherwise this folder is a copy, and
+the journal belongs to the original.
 """
 
 from __future__ import annotations

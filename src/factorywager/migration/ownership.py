@@ -1,4 +1,4 @@
-"""Find the entries of the shared service that a folder's migration must not overwrite."""
+"""Find entries in the shared service that another folder's migration uses, and that must not be overwritten."""
 
 from __future__ import annotations
 

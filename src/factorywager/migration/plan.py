@@ -94,8 +94,8 @@ class MigrationPlan(NamedTuple):
 
     Attributes:
         provider: the store that references name; ``None`` if it is the one in use without being named.
-        declared: the variables that the manifest declares.  In a ``.env`` file their lines become comments: a
-            program that is started without `run` finds no value, where it would take a reference for one.
+        declared: the variables that the manifest declares.  In a ``.env`` file their lines become comments, so that a
+            program started without `run` gets no value instead of mistaking the reference for one.
         manifest_changes: files that are also written.
         edit: the source of the rewrites, if they are not computed from the steps.
     """
@@ -142,7 +142,7 @@ class MigrationPlan(NamedTuple):
 
     @property
     def final_manifest_changes(self) -> list[ManifestChange]:
-        """The last change of each file in `beside`; earlier ones are written already, and only there for undoing."""
+        """The last of `manifest_changes` for each file; earlier ones are already written, and kept only for undo."""
         return list({file.path: file for file in self.manifest_changes}.values())
 
     @property

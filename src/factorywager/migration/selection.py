@@ -1,6 +1,7 @@
-"""Choose which values to migrate, and their entries.
+"""Choose which values to migrate, and the entry for each.
 
-Some files belong to tools that have services, too: their values go to the service in which the tool looks for them.
+Some files belong to a tool that groups its secrets by service too.  Their values go to the service where that tool
+looks them up.
 """
 
 from __future__ import annotations
@@ -62,8 +63,7 @@ class SkippedValue(NamedTuple):
     Attributes:
         reason: the reason why it looks like a secret; ``None`` if it does not.
         skip_reason: the reason why it stays: ``configuration``, ``a reference of 1Password (op://)``, ``not taken``.
-        must_stay: whether no option takes it, because its program replaces it when it reads the file, or does not read
-        it.
+        must_stay: whether no option can migrate it, because the program that reads the file expands or ignores it.
 
     .. versionchanged:: 1.4
         `skip_reason` and `must_stay` are new.

@@ -1,4 +1,4 @@
-"""Read the values that the comments and references in a project's files stand for, as `run` would."""
+"""Resolve the placeholders (comments and references) in a project's files to their values, as `run` would."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class StandInValues:
 
     Attributes:
         delivered: by file and variable, the value that `run` delivers, or why it cannot be read.
-        reference_values: the values that references lead to, for the marks that no manifest answers.
+        reference_values: the values of the referenced entries, for placeholders that no manifest resolves.
         absent: the places of references that have no value.
     """
 
@@ -55,7 +55,7 @@ class StandInValues:
                         found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
 
     def follow_references(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
-        """Fill `referred` and `absent` for the marks that `resolve` has not answered."""
+        """Fill `reference_values` and `absent` for the placeholders that `resolve` has not answered."""
         names: dict[tuple[str | None, str], set[str]] = {}
         for file in files:
             for mark in file.stand_ins:

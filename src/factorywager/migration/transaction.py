@@ -1,18 +1,14 @@
-"""Carry out a migration.
+"""Carry out a migration, in this order:
 
-::
+1. Write the journal and the backups.  From here on the migration can be resumed or undone.
+2. Write a draft of each changed file, so that file system errors occur before the store is touched.
+3. Write the entries, in batches.
+4. Read them all back over a separate connection, and compare.
+5. Replace the files one by one, each atomically and only if it is unchanged since planning.  The journal records each
+   replacement first (`FileRecord.begun`).
+6. Mark the journal as done.
 
-    journal and copies written        from here on `resume` and `undo` know of the migration
-    drafts of the changed files       whatever a file system can reject, it rejects before the store is touched
-    entries written, in batches
-    all of them read back over a connection of its own, and compared
-    files changed, one by one         each in one step that is written down before (`FileRecord.begun`), and only if it
-    is
-                                      still what the plan saw
-    journal: done
-
-Until its file is changed, a value is in the file; before that, it was read back from the store.  So it is always in one
-of the two.
+A value leaves its file only after it was read back from the store, so it is always in at least one of the two.
 """
 
 from __future__ import annotations
@@ -80,7 +76,7 @@ class MigrationProgress:
 
 
 class MigrationContext(NamedTuple):
-    """The stores, the time and the reports of a migration.
+    """What each step of a migration needs: the store, the current time and progress reporting.
 
     Attributes:
         operations: the store that the values go to.

@@ -1,6 +1,6 @@
 """Find secrets in a file that are not a variable's whole value.
 
-They are in comments, commands and names, and beside a variable: ``${DB_PASSWORD:-secret}``.
+They can be in a comment, a command or a name, or be a variable's default: ``${DB_PASSWORD:-secret}``.
 """
 
 from __future__ import annotations

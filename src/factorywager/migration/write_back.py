@@ -1,4 +1,4 @@
-"""Write stored values back in place of the comments and references in a project's dotenv files, without any record."""
+"""Replace the placeholders (comments and references) in dotenv files with the stored values.  Needs no journal."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class StoredEntry(NamedTuple):
 
 
 class StandIn(NamedTuple):
-    """A line that stands for a stored value.
+    """A placeholder: a comment or reference that a file has in place of a stored value.
 
     Attributes:
         number: its index in `FileWithStandIns.statements`.
@@ -60,7 +60,7 @@ class StandIn(NamedTuple):
 
 
 class FileWithStandIns(NamedTuple):
-    """A dotenv or configuration file, with its lines that stand for stored values (``stand_ins``).
+    """A dotenv or configuration file, with the placeholders that it has for stored values.
 
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.
@@ -177,9 +177,7 @@ def plan_write_back(
     referred: Mapping[StoredEntry, Secret],
     loaders: Sequence[DotenvLoader],
 ) -> WriteBack:
-    """The file with the values of `StandInValues` in place of its marks, and without the comment that
-    explains those.
-    """
+    """Plan to replace a file's placeholders with their values; the header comment goes once none is left."""
     statements, written, problems, unsourceable = list(file.statements), [], {}, []
     for mark in file.stand_ins:
         value = delivered.get(mark.variable) if mark.is_declared else None

@@ -62,9 +62,10 @@ def apply_filters(value: str, names: Iterable[str]) -> str:
 
 
 def check_length(characters: int) -> None:
-    """
+    """Check the length of a text after values were substituted into it.
+
     Raises:
-        TooLongError: a text that contains values may not have so many characters.
+        TooLongError: it exceeds the limit.
     """
     if characters > _MAX_LENGTH:
         raise TooLongError(f"the text would exceed {_MAX_LENGTH:,} characters after substituting values")

@@ -1,4 +1,4 @@
-"""The reports of `migrate` on earlier migrations: `--list`, `--undo`, `--resume`, `--forget`."""
+"""Output of `migrate --list`, `--undo`, `--resume` and `--forget`, which act on earlier migrations."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def build_list_result(session: Session, journals: Sequence[Journal[FileRecord]])
 
 
 def locate_runs(selector: MigrationSelector, journals: Sequence[Journal[FileRecord]]) -> MigrationSelector:
-    """The same selection, which also finds the migrations of the project around this folder, wherever it was then."""
+    """Extend a selector to the migrations of the enclosing project, even if the project has moved since."""
     if not journals:
         return selector
     checkout = find_checkout(get_real_cwd())

@@ -1,4 +1,4 @@
-"""The dotenv part of `fw setup`: copy the example files before the prompts, and link secrets after."""
+"""The dotenv part of `fw setup`: copy example files before prompting, then point their lines at the stored secrets."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]
 
 
 def adopt_checkout(session: Session, resolver: Resolver) -> None:
-    """Make the files decide from now on, as after an import, and name the lines that hide a stored value."""
+    """Record each folder's service, as an import does, and warn about dotenv lines that hide a stored value."""
     for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
         if find_folder_service(folder, above=False) is None:
             change = plan_service_record(folder, current.load_project(session, (), folder).manifest.service)

@@ -1,4 +1,4 @@
-"""What `migrate` advises about starting programs whose `.env` file no longer has the values."""
+"""Advice that `migrate` prints on how to start programs once their `.env` file no longer has the values."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ class StartAdvice(NamedTuple):
 
     Attributes:
         folder: the folder in which to type the command, from here; empty for this one.
-        run: the words before a command that is typed there.
+        run: the prefix for a command in that folder, such as ``fw run --``.
         start: the command that starts the project in the file's folder; ``None`` if it is not known.
         edits: the lines to change in tools that `run` cannot reach.
         undeclared: variables that the manifest does not declare, so that `run` does not give them; ``None`` if there is
             no project.
-        exclusive_file: the file, if its programs read nothing else while it is there.
+        exclusive_file: the file, if its programs ignore other sources while it exists (Wrangler's ``.dev.vars``).
     """
 
     folder: str

@@ -267,7 +267,7 @@ def _plan_writes(
 
 
 def _distrust_marks(file: FileWithStandIns, journals: Sequence[Journal[FileRecord]]) -> FileWithStandIns:
-    """The same file, but `run` is not asked for the entries of an interrupted import: they may be another line's."""
+    """Return the file with an interrupted import's placeholders as undeclared: `run` may give another line's value."""
     files = (each for journal in journals if journal.unfinished for each in journal.items)
     refs = {Ref(each.service, note.name) for each in files for note in each.entries}
     marks = [

@@ -1,4 +1,7 @@
-"""Changes in behavior once a folder's secrets have moved.  `import` reports them in advance; `check` repeats some."""
+"""Warn about what will behave differently once a folder's secrets have moved.
+
+`import` prints these warnings before it changes anything, and `check` repeats some of them.
+"""
 
 from __future__ import annotations
 

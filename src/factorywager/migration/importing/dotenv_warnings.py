@@ -1,4 +1,4 @@
-"""Repeat the searches of `import` in a project that has changed since.  `check` and `status` print the result."""
+"""Collect the warnings about dotenv files that `check` and `status` print, by running `import`'s checks again."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ class SkippedVariable(NamedTuple):
     """A variable that is not imported.
 
     Attributes:
-        is_blocked: whether the user wanted it.
+        was_requested: whether the user wanted it imported.
     """
 
     source: ValueFile

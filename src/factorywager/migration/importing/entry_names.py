@@ -25,7 +25,7 @@ UNREAD_VALUE: Final = "unread-value"  # stands in for an earlier secret that is 
 
 
 class EntryNamer:
-    """Names entries, so that no two variables share one, and finds those of earlier imports."""
+    """Gives each variable its own entry name, reusing the names from earlier imports."""
 
     def __init__(self, operations: Operations, target: ImportTarget) -> None:
         self._operations = operations

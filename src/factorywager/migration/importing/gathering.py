@@ -1,6 +1,4 @@
-"""`gather_input`: read the files of an import, find their loaders, and group them by the manifest that they
-belong to.
-"""
+"""`gather_input`: read the files to import, find their loaders, and group the files by manifest."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Prepare a colleague's dotenv files, for `setup`: copy the example, and write the lines of stored secrets."""
+"""Plan the dotenv edits of `fw setup` in a new checkout: copy example files, and add lines for stored secrets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Name what stays in plaintext in and beside a project's dotenv files.  `import`, `check` and `status` print it."""
+"""Warn about secrets left in plaintext in or near a project's dotenv files, for `import`, `check` and `status`."""
 
 from __future__ import annotations
 

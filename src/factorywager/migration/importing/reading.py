@@ -62,7 +62,7 @@ class ImportFile(NamedTuple):
 
 
 class LineReading(NamedTuple):
-    """How the loaders read one line.
+    """One line's value, as the project's loaders parse it.
 
     Attributes:
         written: the value as the file has it, with its quotes.

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class ImportTarget(NamedTuple):
-    """One folder with a manifest, or about to get one.
+    """A folder that secrets are imported into: it has a manifest, or is about to get one.
 
     Attributes:
         service: the service of its entries in the default profile.

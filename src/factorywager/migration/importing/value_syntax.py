@@ -1,7 +1,7 @@
-"""The value that a loader reads from the text after ``NAME=``.  No I/O.
+"""Parse the text after ``NAME=`` as each dotenv loader does.  No I/O.
 
-Each syntax has a rule for every kind of quote.  A rule accepts only what all common versions of the loader read alike.
-tests/migration/loaders compares the rules with the real loaders.
+Each syntax has a rule for every kind of quote.  A rule accepts only text that all common versions of the loader parse
+the same way.  tests/migration/loaders compares the rules with the real loaders.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Check that an import changes no value: the files before it begins, and what `run` delivers once it is done."""
+"""Check that an import changes no value: compare the planned files beforehand, and what `run` delivers afterwards."""
 
 from __future__ import annotations
 

@@ -78,7 +78,7 @@ class McpServerEntry(NamedTuple):
         return words if words and words[0] and isinstance(words[0], str) else []
 
     def locate_word(self, index: int) -> KeyPath:
-        """The path of one of `words`."""
+        """The key path of one element of `argv`."""
         if self.has_command_array:
             return (*self.path, "command", index)
         return (*self.path, "args", index - 1) if index else (*self.path, "command")

@@ -1,4 +1,4 @@
-"""How each agent must start `fw run` so that it finds the program, the store and a surrounding broker."""
+"""Build the `fw run` command for each agent, with the variables it needs to reach the store and any broker."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The services that hold MCP servers' tokens."""
+"""Choose the service and entry names under which MCP servers' tokens are stored."""
 
 from __future__ import annotations
 

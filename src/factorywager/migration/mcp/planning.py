@@ -1,4 +1,4 @@
-"""`McpPlan`: the entries that a file's tokens go to, and the file without them."""
+"""`McpPlan`: where to store each token of an MCP configuration file, and the rewritten file."""
 
 from __future__ import annotations
 

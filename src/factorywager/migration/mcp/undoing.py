@@ -1,4 +1,8 @@
-"""Put tokens back into an MCP configuration file that has changed since its import, or whose record has expired."""
+"""Undo the import of an MCP configuration file when its backup cannot simply be restored.
+
+`revert_import` handles a file that was edited after the import.  `plan_mcp_write_back` takes the tokens from the store,
+so it also works after the import's journal has expired.
+"""
 
 from __future__ import annotations
 

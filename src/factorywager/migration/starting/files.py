@@ -1,14 +1,11 @@
-"""Read the files of tools that hand a `.env` file to the programs they start.
+"""Read the configuration of tools that pass a `.env` file to the programs they start.
 
-`list_compose_services`: the services of a compose file that read env files, and their `environment`.
+`list_compose_services` reads Compose files, `find_devcontainer_edit` reads devcontainer.json, and `list_launch_edits`
+reads VS Code's launch.json.
 
-`find_devcontainer_edit`: the container of a devcontainer.json.
-
-`list_launch_edits`: the configurations of VS Code's launch.json.  A program of Node is started through `run`: js-debug
-passes ``runtimeArgs``, the program and its arguments on to any ``runtimeExecutable``, and looks for Node's version
-elsewhere
-(vscode-js-debug, nodeBinaryProvider.ts).  Other debuggers start programs in their own ways, so these get a file that
-`env-file` serves.
+In launch.json, a Node program is started through `fw run`.  That works because js-debug passes ``runtimeArgs``, the
+program and its arguments to any ``runtimeExecutable``, and detects Node's version separately (vscode-js-debug,
+nodeBinaryProvider.ts).  Other debuggers start programs in their own ways, so they get a file that `env-file` serves.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The line that Turborepo's or tox's configuration needs, because tasks get only the listed variables.
+"""Suggest the pass-through setting for Turborepo and tox, whose tasks get only the variables that are listed.
 
 .. versionadded:: 1.4
 """

@@ -1,4 +1,4 @@
-"""Evidence of which programs load which dotenv files, one module for each kind of file that holds it.
+"""Detect which programs load which dotenv files, with one module for each kind of file that is searched.
 
 Start at `search`.
 """

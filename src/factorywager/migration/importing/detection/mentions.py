@@ -1,4 +1,4 @@
-"""Find the lines of scripts, code and configuration that use a dotenv file, but that no known loader explains."""
+"""Find lines of scripts, code and configuration that use a dotenv file other than through a known loader."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A bounded listing of a repository, and the record of a place in it that loads dotenv files."""
+"""`RepositoryTree` lists a repository's files, within limits; `LoaderUse` records a place that loads dotenv files."""
 
 from __future__ import annotations
 
@@ -29,11 +29,11 @@ _TEMPLATE: Final = re.compile(r"(?i)(?:^|[._-])(?:example|sample|template|tmpl|t
 
 
 class Caveat(NamedTuple):
-    """A way of using a dotenv file that `run` cannot serve.
+    """A warning about a use of a dotenv file that will not work as before under `fw run`.
 
     Attributes:
         text: for the user, with ``{evidence}`` and ``{file}`` in place of the names.
-        kind: an obstacle keeps a secret in its file; `check` repeats all but advice.
+        kind: an ``obstacle`` keeps the secret in its file; `check` repeats every kind except ``advice``.
         references: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
     """
 
