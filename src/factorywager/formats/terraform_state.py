@@ -1,4 +1,4 @@
-"""Terraform's state files: the values that they mark as sensitive are secrets, and none can be replaced there.
+"""Terraform state files: values marked sensitive are secrets, but cannot be replaced with references.
 
 Terraform compares a state with the real resources.  With a reference in it, Terraform would plan to replace resources,
 or could not read the state at all.
@@ -22,7 +22,7 @@ _TYPED: Final = {"value", "type"}  # an attribute that may be of any type is wri
 
 
 def read(document: Document, found_values: list[FoundValue]) -> list[FoundValue]:
-    """The values of a JSON file; those of a state without their places, and with its marks."""
+    """For a state file, mark the sensitive values as secrets and make all values read-only. Other JSON is unchanged."""
     root = parse_json(document)[0] if _MARK in document.text else None
     if not isinstance(root, dict) or not root.keys() >= _MEMBERS:
         return found_values

@@ -31,9 +31,9 @@ class TomlLeaf(NamedTuple):
 
 
 def describe_toml_error(message: str) -> str:
-    """The message of `tomllib` for a text that is not TOML, in small letters and without quotations from the file.
+    """Rewrite a `tomllib` error message to start in lower case and to quote nothing from the file.
 
-    Only quoted signs stay: any longer quotation may be a value.
+    Only quoted punctuation is kept, because anything longer may be a secret.
 
     .. versionadded:: 1.4
     """
@@ -45,7 +45,7 @@ def describe_toml_error(message: str) -> str:
 
 
 class TomlWalk:
-    """Walks through a text that `tomllib` has accepted.
+    """Scans a document that `tomllib` has accepted, and records the offsets of its keys and values.
 
     Attributes:
         keys: the first position of each key, table and element; complete after `leaves`.

@@ -1,7 +1,7 @@
-"""Build the patterns that the search engine looks for. Compile time grows with their number, so forms share them.
+"""Build anchors: short patterns that the search engine finds, before `comparison` verifies the whole encoded form.
 
-One pattern covers hexadecimal in either case, UTF-16 in either byte order, or all escapings that leave a part of the
-value unchanged.
+Compile time grows with the number of patterns, so forms share them. One pattern covers hexadecimal in either case,
+UTF-16 in either byte order, or all escapings that leave a part of the value unchanged.
 """
 
 from __future__ import annotations

@@ -57,7 +57,7 @@ _EXPRESSIONS: Final = {16: (_PAIRS, _PAIRS_BACK), 10: (_NUMBERS, _NUMBERS_BACK),
 
 
 class DigitMatcher:
-    """Compares a value with the numbers of its bytes, whatever stands between them.
+    """Matches a value whose bytes are written as numbers, with any separators between them.
 
     Args:
         base: 16, for pairs of hexadecimal digits; 10; or 8.
@@ -110,7 +110,7 @@ _ONE_WORD: Final = re.compile(rb"[^\s\"'{}<>]{16,}")
 
 
 class TextMatcher:
-    """Compares a value with text, in either direction from a position.
+    """Matches a value against text that may be escaped, forward or backward from a position.
 
     Args:
         value: its letters and digits stand for themselves, and line ends are ``\\n``.

@@ -1,4 +1,4 @@
-"""Every value within a URL, a connection string or a login, as the program that connects reads it.
+"""Split a URL, a connection string or a login into its fields, the way its client library does.
 
 ======================  ===============================================================================================
 URL                     RFC 3986; JDBC's for SQL Server and Db2 continue with ``;name=value``

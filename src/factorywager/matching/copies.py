@@ -18,7 +18,7 @@ _IN_BASE64: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz012345
 
 
 class Hit(NamedTuple):
-    """A value that was found.
+    """One occurrence of a stored value, or of a possible secret, in the searched data.
 
     Attributes:
         stored: the index of the stored value, or `UNKNOWN`.
@@ -26,7 +26,7 @@ class Hit(NamedTuple):
             an HTTP header; for an unknown secret, its kind.
         begin, end: offsets in the data that was searched.
         revoke: one sentence on revoking an unknown credential.
-        more: the number of copies before this one that are written alike and are no hits of their own.
+        more: the number of identical earlier copies that are not reported separately.
     """
 
     stored: int
@@ -46,9 +46,9 @@ class IdenticalCopies:
     """A run of identically encoded copies of a value, in the order in which they occur.
 
     Args:
-        at: a position from which each copy is equally far away.
-        begin, end: of the first one.
-        kind: its kind, unless the text around it shows more.
+        at: a reference position, which has the same offset in every copy.
+        begin, end: the span of the first copy.
+        kind: its encoding; the context may refine it to ``url`` or ``basic-auth``.
     """
 
     __slots__ = ("_begins", "_kind", "_position_offset", "_size", "_stored", "_text", "_value_offset", "end")

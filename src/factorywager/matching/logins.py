@@ -41,7 +41,7 @@ class FoundLogin(NamedTuple):
         hosts: each with its port, if the text has one; empty if it has none.
         path: the database, as in a URL: ``/shop``.
         tls_options: every option that may be about TLS, as the text spells it, and libpq's ``service``.
-        is_certain: whether the text can hardly be anything else; a password may have a colon, too.
+        is_certain: whether the parse is unambiguous; ``a:b`` could be a login or just a password.
         replace: returns the whole text with a different login here; ``None`` keeps the user.
     """
 
@@ -70,7 +70,7 @@ def find_logins(text: str) -> list[FoundLogin]:
 
 
 def list_contained_secrets(text: str) -> list[Login]:
-    """The parts of a value that other texts may hold: itself, the logins in it, and the secrets in it."""
+    """List what other values may have copied from this one: the whole value, its logins, and its secret parts."""
     parts = find_secret_parts(text, public=True)
     found = _group_logins(parts)
     known = {found_login.login.password for found_login in found}

@@ -34,7 +34,7 @@ _PEM_MARK: Final = re.compile(rb"-----(?:BEGIN|END) [A-Z0-9 ]+-----")
 
 
 class MaskedForm(NamedTuple):
-    """One form of one value, hidden wherever it occurs.
+    """One encoding of one value, which is masked wherever it occurs.
 
     Attributes:
         text: the form; for escaped text, and for the numbers of its bytes, the value.

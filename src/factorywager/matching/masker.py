@@ -49,9 +49,10 @@ MakeFinder: TypeAlias = Callable[[Sequence[SearchPattern]], PatternFinder]
 
 
 class PurePythonFinder:
-    """Looks up every eighth position among the long pieces, and searches for each short piece by itself.
+    """A `PatternFinder` without Vectorscan: an n-gram index for long patterns, and ``bytes.find`` for short ones.
 
-    So the time hardly depends on the number of values: 50 MB/s for any (x86-64, CPython 3.11).
+    The index is probed at every eighth byte, so speed barely depends on the number of values: 50 MB/s (x86-64,
+    CPython 3.11).
     """
 
     __slots__ = ("_expressions", "_grams", "_long", "_short")

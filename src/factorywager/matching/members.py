@@ -61,11 +61,11 @@ _JSON_ASSIGNMENT: Final = re.compile(r"""(?s)(?:export )?[A-Za-z_][A-Za-z0-9_]{0
 
 
 class ValueMembers(NamedTuple):
-    """The members of a text.
+    """The fields that a structured value was parsed into.
 
     Attributes:
         values: its values.
-        is_certain: whether the text can hardly be anything else; a password may have a colon, too.
+        is_certain: whether the parse is unambiguous; ``a:b`` could be a login or just a password.
         replace: returns the text with a different value in the place of one of these.
     """
 

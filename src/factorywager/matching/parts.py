@@ -40,7 +40,7 @@ class SecretPart(NamedTuple):
     Attributes:
         name: as the text names it: ``password``, ``users[0].user.token``.
         text: the secret itself, without quotes and escapes.
-        begin, end: the bytes of the text in UTF-8 where it is written; of what stands within a member, that member's.
+        begin, end: its span in the UTF-8 text; for a nested part, the span of the enclosing member.
         replace: returns the whole text with a new secret here, written as this place requires.  Every other byte stays
             as it is, and the result is read again.  Raises an `ArgumentValueError` if the place cannot hold it.
         is_secret: false only for values that `find_secret_parts` returns because of ``public``.
@@ -64,7 +64,7 @@ class SecretParts(list[SecretPart]):
 
     Attributes:
         is_complete: whether the text was read; one that exceeds `MAX_TEXT_LENGTH` or `MAX_SEPARATORS` is not.
-        is_certain: whether the text almost certainly has parts; a password may have a colon, too.
+        is_certain: whether the parse is unambiguous; ``a:b`` could be a login or just a password.
     """
 
     is_complete: bool = True
@@ -74,8 +74,8 @@ class SecretParts(list[SecretPart]):
 def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
     """The secrets within a text; none if it is one secret itself, or no secret.
 
-    A member that the text calls a password is one, however weak it is: a search leaves out ordinary words itself
-    (`detection.common_words`).
+    A field that is named as a password always counts, however weak its value. Searches filter out ordinary words
+    themselves (`detection.common_words`).
 
     Args:
         public: whether to return every other value, too, for a value that the user names.

@@ -335,7 +335,7 @@ class BaseOperations:
     # --- other programs' ----------------------------------------------------------------------
 
     def list_foreign(self, service: str | None = None, *, nameless: bool = False) -> Flow[Sequence[Foreign]]:
-        """Entries that other programs wrote, in forms that the store knows; with ``nameless`` also without a user."""
+        """List the entries that other keyring libraries wrote. ``nameless`` includes those without a user name."""
         return self._run_operation(Verb.LIST_FOREIGN, service, (), verbs.entries.list_foreign, service, nameless)
 
     def get_foreign(self, entry: Foreign) -> Flow[Secret | None]:
@@ -351,8 +351,9 @@ class BaseOperations:
     def administer(
         self, verb: Verb, act: Callable[[Store, Terms], Flow[T]], service: str | None = None, *names: str
     ) -> Flow[T]:
-        """Act on the store itself (``cli/vault/vault.py``), or in a way that few stores allow
-        (``addons/sync/side.py``).
+        """Run a custom action on the store, through the middleware.
+
+        For vault administration (``cli/vault/vault.py``) and rare capabilities (``addons/sync/side.py``).
         """
         return self._run_operation(verb, service, names, act)
 

@@ -1,4 +1,4 @@
-"""The middleware that fills and clears the cache, and the fast path by which a facade reads from it.
+"""The middleware that fills and clears the cache, and the fast path by which the library's ``get`` reads from it.
 
 The fast path runs before the middleware, because a cache hit takes 0.4 µs, less than creating one flow. No read goes
 unreported: if a middleware or an observer needs every read, a hit also passes through the stack without calling the
@@ -20,7 +20,7 @@ from .stack import CallNext, OperationContext
 
 
 class CacheMiddleware:
-    """Keeps what is read, and clears the cache around every write.
+    """Caches the values that are read, and clears the cache before and after every write.
 
     Args:
         cache: where the values are kept.

@@ -224,7 +224,7 @@ def _hide_reserved(call_next: CallNext) -> Flow[Any]:
 
 
 class ProtectionMiddleware:
-    """Decrypts protected values, or raises `LockedError`. The verbs that write encrypt: ``verbs/protecting.py``."""
+    """Decrypts protected values on reads, or raises `LockedError`. Writes are encrypted in ``verbs/protecting.py``."""
 
     verbs = frozenset({Verb.GET, Verb.GET_MANY, Verb.GET_OR_CREATE, Verb.GET_VERSION, Verb.GET_FOREIGN})
     every_read = False
@@ -248,7 +248,7 @@ class ProtectionMiddleware:
 
 
 class ChangeLog:
-    """Records which entries were written or deleted, except this program's own.
+    """A middleware that records which entries were written or deleted, except in reserved services.
 
     Attributes:
         entries: for each store name and `Ref`, whether the last change was a deletion.

@@ -1,7 +1,7 @@
 """Adopt the entries that other programs wrote into the same store: choose, plan, apply.
 
-A plan is made before anything is written, and can be shown.  Applying it writes an entry of ours, reads it back and
-compares.  The other program's entry stays; if it is to be removed, it is removed only after that.
+Planning writes nothing. Applying a plan copies each value into a FactoryWager entry, and reads it back to verify it.
+The original is deleted only on request, and only after that check.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`Checkout`: the project around a folder, with its monorepo's apps; and the git worktrees that share its secrets."""
+"""Find the projects that a folder belongs to, including a monorepo's apps, and the git worktrees that share secrets."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Checkout(NamedTuple):
-    """The projects around a folder.  All paths are absolute and free of links.
+    """A folder's project, its parent projects and their apps. All paths are absolute, with symlinks resolved.
 
     Attributes:
         folder: that of the nearest project or app; without one, the folder itself.

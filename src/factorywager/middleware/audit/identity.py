@@ -1,4 +1,4 @@
-"""`describe_process`: describe this process for the audit log, whose segments contain it once for each process.
+"""`describe_process`: describe this process for the audit log. Each segment has one such record per process.
 
 None of it is verified: a process can change its own name and environment.  The arguments of a command are left out,
 because they may hold secrets.

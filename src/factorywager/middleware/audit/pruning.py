@@ -1,4 +1,4 @@
-"""Remove the oldest segments, so that the rest can still be checked, and compress the others."""
+"""Delete the oldest segments of the audit log, keeping the rest verifiable, and compress finished segments."""
 
 from __future__ import annotations
 

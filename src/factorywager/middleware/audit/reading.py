@@ -1,4 +1,4 @@
-"""`LogReader`: read the records of an audit log, names included, with its seed."""
+"""`LogReader`: read the records of an audit log, and decrypt their secret names with the log's seed."""
 
 from __future__ import annotations
 

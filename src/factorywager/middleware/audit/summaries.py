@@ -1,9 +1,8 @@
 """`summarize_log`: which programs used which entries, and when, without decoding any record twice.
 
 Each segment has a `SegmentSummary`, which `summary_files` caches.  A summary depends only on its segment's bytes and
-the log's seed, so it stays valid as the clock moves and as other segments come and go.  It makes no claim that the
-records are
-intact: `verifying` checks that, and never reads a summary.
+the log's seed, so it stays valid as the clock moves and as other segments come and go.  It does not show that the
+records are intact: `verifying` checks that, and never reads a summary.
 """
 
 from __future__ import annotations

@@ -24,7 +24,7 @@ _NAME: Final = "checked"
 
 
 class IntactSegment(NamedTuple):
-    """A segment, or a prefix of one, that has all its records and none that need reporting.
+    """A segment, or a prefix of one, that passed verification and has no notable events, such as gaps or pruning.
 
     Attributes:
         size: how many bytes it has.

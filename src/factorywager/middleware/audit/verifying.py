@@ -57,7 +57,7 @@ class LogFault(NamedTuple):
 
 
 def describe_anchor_location(by: str) -> str:
-    """`StoredAnchor.by`, which is also a value in JSON, as a message shows it."""
+    """Format a `StoredAnchor.location` for a message; JSON output uses the raw value."""
     names = {"the kernel": "the kernel keyring", "the log's state": "its state file", "OpenBao": "OpenBao"}
     return names.get(by, describe_store(by))
 

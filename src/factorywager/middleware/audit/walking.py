@@ -1,4 +1,4 @@
-"""`check_segments`: check the segments of a log in order; if many were never checked, several at once.
+"""`check_segments`: verify a log's segments in order, or in parallel if many have never been verified.
 
 A segment records its starting position, so it can be checked independently. That position is compared with the end of
 the previous segment afterwards.

@@ -1,4 +1,4 @@
-"""`LogWriter`: the files of an audit log, while this process holds their lock.
+"""`LogWriter`: append to the files of an audit log, while this process holds the log's lock.
 
 ::
 
@@ -6,8 +6,8 @@
     audit/state           the data for the next record (`audit.format.state`)
     audit/00000001.jsonl  the segments
 
-A record goes to the segment first, then the state follows.  So a writer that was killed leaves a segment that is longer
-than in its state, and the next writer adopts the whole records.
+A record is written to the segment before the state is updated. If a writer is killed in between, the segment is longer
+than the state says, and the next writer recovers the complete records.
 """
 
 from __future__ import annotations

@@ -80,7 +80,7 @@ class HistoryMiddleware:
 
 
 def dates_file(store: str) -> str:
-    """The empty file whose time is the first expiry date of a store's entries; an empty text without a home."""
+    """The path of the empty file whose mtime is the store's earliest expiry date; empty without a home directory."""
     try:
         return f"{records_home(RECORD_KIND, store)}{os.sep}dates"
     except UnavailableError:

@@ -16,7 +16,7 @@ _URL_PARTS: Final = ("scheme", "username", "password", "hostname", "port", "path
 
 
 class ValuePart(NamedTuple):
-    """A part that one of the values has, or both.
+    """One field of two compared values, which may be missing from either.
 
     Attributes:
         name: a JSON pointer (RFC 6901), or what a URL's part is called.
@@ -38,7 +38,7 @@ class ValuePart(NamedTuple):
 
 
 def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[ValuePart]:
-    """The parts of two values, which are wiped; the whole, too, if they differ in nothing that is a part.
+    """Compare two values field by field, and wipe them. If only their formatting differs, add the whole as a part.
 
     .. versionadded:: 1.4
     """

@@ -26,7 +26,7 @@ _ABSENT: Final = b""  # no entry has an empty value
 
 
 class CachedValues(NamedTuple):
-    """Values from a server.
+    """The result of reading from the offline cache.
 
     Attributes:
         values: the values of the entries that existed.

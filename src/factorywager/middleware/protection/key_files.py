@@ -1,4 +1,4 @@
-"""Encrypt the key of the protected secrets to an identity file, such as that of an age plugin, and open it again.
+"""Wrap and unwrap the protection key with an age identity file, such as that of an age plugin.
 
 Only the file's path is recorded. Some plugins keep key material in the identity, which must stay out of the store.
 """

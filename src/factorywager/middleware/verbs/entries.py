@@ -1,4 +1,4 @@
-"""The actions of all verbs but those in ``making.py`` and ``reading.py``."""
+"""The store actions for writing, deleting, watching, previous versions and other programs' entries."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Keep protected entries protected when they are written.
 
-Imports nothing from ``middleware/protection/`` for other entries.
+``middleware/protection/`` is imported only if a value has to be encrypted.
 """
 
 from __future__ import annotations

@@ -235,7 +235,7 @@ def _find_manifest_directory(session: Session) -> str:
 
 
 class _CheckReport:
-    """The findings, for people, for GitHub and for programs.
+    """The findings of `check`, formatted as text, GitHub annotations or JSON.
 
     Args:
         outcomes: by variable; ``None`` if no values were read.

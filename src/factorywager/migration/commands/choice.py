@@ -1,4 +1,4 @@
-"""`choose_values`: select the values that `migrate` takes, by its options, or by asking the user at a terminal."""
+"""`choose_values`: select the values to migrate, from the command's options or by asking at a terminal."""
 
 from __future__ import annotations
 

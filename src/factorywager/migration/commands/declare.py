@@ -1,4 +1,4 @@
-"""The manifest in a migration: the variables that it declares, and those that `--declare` adds."""
+"""Plan a migration's manifest changes: which variables are already declared, and which `--declare` adds."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _UNDECLARABLE: Final = ValueOrigin("not a valid variable name for factorywager.t
 
 
 class ManifestPlan(NamedTuple):
-    """The part of a migration that concerns the manifest.
+    """The manifest changes of a migration.
 
     Attributes:
         declared: the variables that it declares, at the latest when the migration is done.

@@ -1,4 +1,4 @@
-"""`find_destination`: find the service to which the values of files go, and its project."""
+"""`find_destination`: choose the service and project in which `migrate` stores the values."""
 
 from __future__ import annotations
 

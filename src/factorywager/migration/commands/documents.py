@@ -1,4 +1,4 @@
-"""The documents of `migrate`."""
+"""The types of the ``--json`` output of `import`, `migrate`, `adopt`, `init`, `setup` and `check`."""
 
 from __future__ import annotations
 

@@ -53,7 +53,7 @@ _EXPLANATIONS: Final = {
 
 
 class ImportReport:
-    """The messages and the document of one import.
+    """Builds the messages and the JSON output of one import.
 
     Args:
         is_answered: whether the user chose the variables, so that other secrets stay on purpose.

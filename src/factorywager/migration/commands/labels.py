@@ -1,4 +1,4 @@
-"""Text for people in place of the short labels that `--json` prints as ``looks_like`` and ``why``."""
+"""Human-readable text for the labels that `--json` prints as ``looks_like`` and ``why``."""
 
 from __future__ import annotations
 

@@ -3,9 +3,9 @@
 A log is one sequence of records, numbered from 0, each a line of JSON.  Files hold it in pieces, the *segments*.
 
 ==============  ============================================================================================
-`ratchet`       the key of each record; from a later key, no earlier one can be found
+`ratchet`       derives each record's key; a later key does not reveal earlier ones
 `record`        a record as a line: its fields, their encryption, its authentication code
-`state`         the data for writing the next record, which neither opens nor forges an earlier one
-`checking`      finds the lines of a segment that are not as they were written
+`state`         what is needed to write the next record; it cannot decrypt or forge earlier ones
+`checking`      finds the modified or missing records in a segment
 ==============  ============================================================================================
 """
