@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .model.operation import Caller
     from .stores.memory import MemoryStore
 
-_HOME = {
+_LAZY_IMPORTS = {
     "__version__": ".model",
     "AsyncSecrets": ".aio",
     "HybridConfig": ".aio",
@@ -86,10 +86,10 @@ def __getattr__(name: str) -> Any:
 
     if name == "errors":
         return import_module(".errors", __name__)
-    if name not in _HOME:
+    if name not in _LAZY_IMPORTS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     try:
-        value = getattr(import_module(_HOME[name], __name__), name)
+        value = getattr(import_module(_LAZY_IMPORTS[name], __name__), name)
     except ModuleNotFoundError as error:
         if name != "ProjectSource" or error.name != "pydantic_settings":
             raise

@@ -30,14 +30,14 @@ from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.flow.request import Deadline
 from factorywager.model import Ref
-from factorywager.model.home import default_home, user_home
+from factorywager.model.home import default_vault_directory, user_home
 from factorywager.model.ref import format_ref_arguments
 from factorywager.model.settings import may_prompt
 from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from factorywager.stores.vault.translate import translate
-from factorywager.system.files.descriptor import check_status
+from factorywager.system.files.descriptor import check_owner_and_mode
 from factorywager.testing import FakeSecretService
 
 SERVICE = "com.example.program"
@@ -108,20 +108,20 @@ def test_an_unusable_home_falls_back_to_the_passwd_entry(home: str | None, monke
         monkeypatch.setenv("HOME", home)
     listed = pwd.getpwuid(os.getuid()).pw_dir
     assert user_home() == listed
-    assert default_home().startswith(f"{os.path.realpath(listed)}/")
+    assert default_vault_directory().startswith(f"{os.path.realpath(listed)}/")
 
     def nobody(number: int) -> None:
         raise KeyError(number)
 
     monkeypatch.setattr(pwd, "getpwuid", nobody)
     with pytest.raises(UnavailableError, match="no home directory"):
-        default_home()
+        default_vault_directory()
 
 
 def test_a_tilde_that_no_shell_expanded_is_the_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("FACTORYWAGER_HOME", "~/mine")
-    assert default_home() == os.path.realpath(tmp_path / "mine")
+    assert default_vault_directory() == os.path.realpath(tmp_path / "mine")
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere the working directory cannot be removed")
@@ -277,12 +277,12 @@ def test_root_is_not_advised_to_take_a_users_files(tmp_path: Path, monkeypatch: 
     found = tmp_path.stat()
     monkeypatch.setattr(os, "geteuid", lambda: 0 if found.st_uid else 12345)
     with pytest.raises(StoreError) as caught:
-        check_status(found, str(tmp_path))
+        check_owner_and_mode(found, str(tmp_path))
     assert ("chown" in (caught.value.hint or "")) is (found.st_uid == 0)
     other = os.stat_result((0o40700, 1, 1, 1, 1000, 1000, 0, 0, 0, 0))
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     with pytest.raises(StoreError) as caught:
-        check_status(other, "/home/user/vault")
+        check_owner_and_mode(other, "/home/user/vault")
     assert "chown" not in (caught.value.hint or "")
     assert "as user 1000" in (caught.value.hint or "")
 

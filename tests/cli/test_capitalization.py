@@ -30,7 +30,7 @@ def _list_openings(node: ast.AST, function: ast.AST, seen: frozenset[str] = froz
     match node:
         case ast.Constant(value=str(text)):
             yield text
-        case ast.Call(func=ast.Attribute(attr="tense")):
+        case ast.Call(func=ast.Attribute(attr="past_or_would")):
             yield "would "
         case ast.JoinedStr(values=[part, *_]) | ast.BinOp(left=part):
             parts = [part]
@@ -95,12 +95,12 @@ def test_every_message_follows_the_style() -> None:
     ("code", "is_outlier"),
     [
         ("Result(note='stored it')", True),
-        ("Result(note=f'{options.tense(a, b)} it')", True),
+        ("Result(note=f'{options.past_or_would(a, b)} it')", True),
         ("notes = []; notes.append('stored it'); Result(note=notes)", True),
         ("make_status_result(status, 'locked it')", True),
         ("output.warning('It failed')", True),
         ("NotFoundError('not found', hint='Run this')", True),
-        ("Result(note=f'{options.tense(a, b).capitalize()} it.')", False),
+        ("Result(note=f'{options.past_or_would(a, b).capitalize()} it.')", False),
         ("Result(answer=f'{name} is unchanged.')", False),
         ("NotFoundError('API_KEY not found', hint='run this')", False),
     ],

@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.cli.command_tree import DESCRIPTIONS
 from factorywager.cli.reader import split_command_line
-from factorywager.cli.registry import GROUPED, GROUPS, NAMES, SPELLINGS, get_display_name
+from factorywager.cli.registry import DISPLAY_NAMES, GROUPS, NAMES, SPELLINGS, get_display_name
 from factorywager.model.settings import BROKER_ENV
 from harness.command_line import CommandLine
 from harness.team import pair
@@ -34,7 +34,7 @@ def test_common_options_may_stand_between_the_words_of_a_name() -> None:
     )
 
 
-@pytest.mark.parametrize(("old", "new"), GROUPED.items())
+@pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
 def test_both_names_have_one_help(old: str, new: str, command: CommandLine) -> None:
     first, second = (command(*name.split(), "--help") for name in (old, new))
     assert (first.status, first.err, second.status, second.err) == (0, "", 0, "")

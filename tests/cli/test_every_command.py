@@ -21,7 +21,7 @@ from harness.servers import lender
 Heard = list[tuple[str, str | None, tuple[str, ...]]]
 
 OWN = standard_names.SERVICE
-DATABASE = tuple(standard_names.DATABASE)
+DATABASE = tuple(standard_names.DATABASE_ENTRIES)
 
 
 def _exactly(*operations: tuple[str, str | None, tuple[str, ...]]) -> Callable[[Heard], bool]:
@@ -43,10 +43,10 @@ def _only_in(family: str, *verbs: str) -> Callable[[Heard], bool]:
 def _migrated(heard: Heard, into: str = "com.factorywager.cli") -> bool:
     """Looked at, created once, and read back; besides, the key of the sealed records is stored."""
     own, heard = (
-        [each for each in heard if each[1] == reserved.VAULT],
-        [each for each in heard if each[1] != reserved.VAULT],
+        [each for each in heard if each[1] == reserved.VAULT_KEYS_SERVICE],
+        [each for each in heard if each[1] != reserved.VAULT_KEYS_SERVICE],
     )
-    assert ("set", reserved.VAULT) in {(verb, service) for verb, service, _ in own}
+    assert ("set", reserved.VAULT_KEYS_SERVICE) in {(verb, service) for verb, service, _ in own}
     (service,) = {service for _, service, _ in heard}
     assert str(service).startswith(into)
     reads = ("get_many", service, ("api-token",))
@@ -58,7 +58,7 @@ def _migrated(heard: Heard, into: str = "com.factorywager.cli") -> bool:
 
 def _rotated(heard: Heard) -> bool:
     """Read, compared, written once, and read back; before, who else has the value; besides, the sealed records' key."""
-    heard = [each for each in heard if each[1] != reserved.VAULT]
+    heard = [each for each in heard if each[1] != reserved.VAULT_KEYS_SERVICE]
     assert heard[:2] == [("list", None, ()), ("get_many", OWN, ())]
     del heard[:2]
     assert {(service, names) for _, service, names in heard} == {(OWN, ("token",))}
@@ -67,13 +67,13 @@ def _rotated(heard: Heard) -> bool:
 
 def _compared(heard: Heard) -> bool:
     """Each side says what it has, and its values are read, with the mark of this store; neither is written to."""
-    heard = [each for each in heard if each[:2] != ("get", reserved.SYNCS)]
+    heard = [each for each in heard if each[:2] != ("get", reserved.SYNCS_SERVICE)]
     return {verb for verb, _, _ in heard} == {"list", "get_many"} and {service for _, service, _ in heard} == {"p"}
 
 
 def _brought(heard: Heard) -> bool:
     """Besides, the new entry is read here and written there, and the key of the sealed records is stored, and marks."""
-    heard = [each for each in heard if each[1] not in (reserved.VAULT, reserved.SYNCS)]
+    heard = [each for each in heard if each[1] not in (reserved.VAULT_KEYS_SERVICE, reserved.SYNCS_SERVICE)]
     return [each for each in heard if each[0] not in ("list", "get_many")] == [
         ("get", "p", ("token",)),
         ("set_many", "p", ("token",)),
@@ -89,12 +89,12 @@ def _copied(name: str) -> Callable[[Heard], bool]:
 
 def _opened(heard: Heard) -> bool:
     """Nothing but the key of the sealed records."""
-    return {(verb, service) for verb, service, _ in heard} == {("get", reserved.VAULT)}
+    return {(verb, service) for verb, service, _ in heard} == {("get", reserved.VAULT_KEYS_SERVICE)}
 
 
 def _taken_back(heard: Heard) -> bool:
     """What a run has written there is deleted."""
-    heard = [each for each in heard if each[1] != reserved.SYNCS]
+    heard = [each for each in heard if each[1] != reserved.SYNCS_SERVICE]
     return [each for each in heard if each[0].startswith(("set", "delete"))] == [("delete_many", "p", ("token",))]
 
 
@@ -106,13 +106,16 @@ def _set_up(heard: Heard) -> bool:
 
 def _pushed(heard: Heard) -> bool:
     """Creates the fingerprint key, and only reads the project's service."""
-    own = {(verb, service) for verb, service, _ in heard if service != reserved.SCAN}
-    return ("get_or_create", reserved.SCAN, ("fingerprint-key",)) in heard and own == {("get_many", "p"), ("list", "p")}
+    own = {(verb, service) for verb, service, _ in heard if service != reserved.SCAN_SERVICE}
+    return ("get_or_create", reserved.SCAN_SERVICE, ("fingerprint-key",)) in heard and own == {
+        ("get_many", "p"),
+        ("list", "p"),
+    }
 
 
 def _examined(heard: Heard) -> bool:
     *examinations, written, read, deleted = heard
-    names = {names for _, service, names in (written, read, deleted) if service == reserved.DOCTOR}
+    names = {names for _, service, names in (written, read, deleted) if service == reserved.DOCTOR_SERVICE}
     return (
         {verb for verb, _, _ in examinations} == {"examine"}
         and [verb for verb, _, _ in (written, read, deleted)] == ["set", "get", "delete"]
@@ -121,7 +124,7 @@ def _examined(heard: Heard) -> bool:
 
 
 _SEARCHED = (
-    ("get", reserved.SCAN, ("fingerprint-key",)),
+    ("get", reserved.SCAN_SERVICE, ("fingerprint-key",)),
     ("list", None, ()),
     ("get_many", OWN, ("db-password", "tier-api-token", "token")),
     ("get_version", OWN, ("db-password", "tier-api-token", "token")),
@@ -155,7 +158,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
         ["token", "1", "1"],
         _exactly(
             *[("get_version", OWN, ("token",))] * 2,
-            ("get", reserved.SCAN, ("fingerprint-key",)),
+            ("get", reserved.SCAN_SERVICE, ("fingerprint-key",)),
         ),
     ),
     "restore": (["token", "1"], _exactly(("restore", OWN, ("token",)))),
@@ -233,12 +236,15 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "sync status": ([], _exactly()),
     "sync undo": ([], _taken_back),
     "scan": (["."], _exactly(*_SEARCHED)),
-    "prove": (["."], _exactly(*_SEARCHED, ("get", reserved.SCAN, ("signing-key",)))),
-    "audit on": ([], lambda heard: [(verb, service) for verb, service, _ in heard] == [("set", reserved.AUDIT)]),
+    "prove": (["."], _exactly(*_SEARCHED, ("get", reserved.SCAN_SERVICE, ("signing-key",)))),
+    "audit on": (
+        [],
+        lambda heard: [(verb, service) for verb, service, _ in heard] == [("set", reserved.AUDIT_SERVICE)],
+    ),
     # without a log, the others ask nothing; tests/middleware/audit has them with one
     "audit off": ([], _exactly()),
     "audit show": ([], _exactly()),
-    "audit verify": ([], _exactly(("list", reserved.AUDIT, ()))),  # whether it knows of a log that is gone
+    "audit verify": ([], _exactly(("list", reserved.AUDIT_SERVICE, ()))),  # whether it knows of a log that is gone
     "audit review": ([], _exactly()),
     "audit report": ([], _exactly()),
     "audit export": (["syslog"], _exactly()),
@@ -246,7 +252,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "audit prune": (["90d"], _exactly()),
     "doctor": ([], _examined),
     "checkup": (["."], _exactly()),
-    "bench": (["--rounds", "1"], _only_in(reserved.BENCH, "set_many", "get", "get_many", "set", "delete")),
+    "bench": (["--rounds", "1"], _only_in(reserved.BENCH_SERVICE, "set_many", "get", "get_many", "set", "delete")),
     "completion": (["bash"], _exactly()),
     "version": ([], _exactly()),
 }

@@ -49,7 +49,7 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Callable[[MemoryStore], None]:
     """Makes a store the one that commands of this process use."""
 
     def use(store: MemoryStore) -> None:
-        monkeypatch.setattr(Registry, "choice", lambda *_: FixedChoice(store))
+        monkeypatch.setattr(Registry, "select_store", lambda *_: FixedChoice(store))
 
     return use
 

@@ -7,9 +7,9 @@ import re
 from pathlib import Path
 
 import factorywager
-from factorywager.cli.registry import GROUPED
+from factorywager.cli.registry import DISPLAY_NAMES
 
-_HIDDEN = {*GROUPED, "vault", "sync", "lease", "rule", "run --broker", "export --all"} - {"allow"}
+_HIDDEN = {*DISPLAY_NAMES, "vault", "sync", "lease", "rule", "run --broker", "export --all"} - {"allow"}
 _MENTION = re.compile(rf"\bfw ({'|'.join(_HIDDEN)})(?![\w-])")
 _DEPRECATED = "fw vault restore NAME VERSION"  # its warning has to name it
 

@@ -15,7 +15,7 @@ from factorywager import errors
 from factorywager.cli import main
 from factorywager.cli.options import CommonOptions, OptionField
 from factorywager.cli.registry import NAMES, SPELLINGS, load
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION, EXIT_SCAN_INCOMPLETE
 from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND
 from harness.backups import back_up
 from harness.command_line import CommandLine
@@ -117,7 +117,7 @@ def test_every_exit_status_is_documented_with_its_codes() -> None:
     assert bare == {
         0,
         EXIT_FOUND,
-        EXIT_UNSEARCHED,
+        EXIT_SCAN_INCOMPLETE,
         EXIT_NEEDS_ATTENTION,
         NOT_EXECUTABLE,
         NOT_FOUND,

@@ -24,7 +24,7 @@ HEX = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b"
 def test_every_shape_is_known_by_a_mark(token: TokenKind, data: st.DataObject) -> None:
     shape = st.from_regex(re.compile(token.pattern, re.ASCII), fullmatch=True)
     # a value is known without the space around it, and only if it is no word with a weak mark
-    value = data.draw(shape.filter(lambda text: text == text.strip() and token.is_match(text)))
+    value = data.draw(shape.filter(lambda text: text == text.strip() and token.is_plausible(text)))
     assert any(mark in value for mark in token.marks)
     found = re.search(token.expression.encode(), f" {value} ".encode())
     assert found is not None
@@ -48,8 +48,8 @@ def test_a_setting_about_a_secret_is_no_secret(name: str, value: str) -> None:
 def test_names_are_distinct_and_revocations_are_sentences() -> None:
     assert len({token.name for token in TOKENS}) == len(TOKENS)
     for token in TOKENS:
-        assert re.fullmatch(r"[A-Z].*\.", token.revoke)
-        assert "://" not in token.revoke
+        assert re.fullmatch(r"[A-Z].*\.", token.revoke_hint)
+        assert "://" not in token.revoke_hint
 
 
 @pytest.mark.parametrize(
@@ -312,8 +312,8 @@ def test_what_only_says_where_the_secret_is_stays(value: str) -> None:
         judgement = judge_value("API_TOKEN", value, secret=secret)
         assert judgement.must_stay
         assert judgement.suspicion is None
-        assert judgement.why_not
-        assert value not in judgement.why_not
+        assert judgement.exclusion_reason
+        assert value not in judgement.exclusion_reason
 
 
 @pytest.mark.parametrize(
@@ -364,7 +364,7 @@ def test_what_the_format_knows_counts_before_the_name() -> None:
 
 @pytest.mark.parametrize("value", ["password", "secret", "postgres://app:password@db/app", "1234"])
 def test_an_example_holds_no_secret_but_the_same_value_may_be_one(value: str) -> None:
-    assert judge_value("PASSWORD", value, example=True).why_not == "a placeholder"
+    assert judge_value("PASSWORD", value, example=True).exclusion_reason == "a placeholder"
     assert judge_value("PASSWORD", value).suspicion is not None
 
 

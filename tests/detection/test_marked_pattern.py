@@ -10,15 +10,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from factorywager.detection import heuristics, indirect_values, lookalikes, names, placeholders
-from factorywager.detection.marked_pattern import MarkedPattern
+from factorywager.detection.marked_pattern import LazyPattern
 from factorywager.formats import classification
 
 MODULES = (classification, heuristics, indirect_values, lookalikes, names, placeholders)
 
 
-def _patterns(where: object) -> Iterator[MarkedPattern]:
+def _patterns(where: object) -> Iterator[LazyPattern]:
     """A pattern, or those of a table."""
-    if isinstance(where, MarkedPattern):
+    if isinstance(where, LazyPattern):
         yield where
     elif isinstance(where, tuple):
         for each in where:
@@ -39,18 +39,18 @@ PATTERNS = {
 @given(data=st.data())
 def test_every_match_has_the_marks(expression: str, data: st.DataObject) -> None:
     text = data.draw(st.from_regex(re.compile(expression), fullmatch=True))
-    found = MarkedPattern(expression, *PATTERNS[expression].marks).search(text)
+    found = LazyPattern(expression, *PATTERNS[expression].marks).search(text)
     assert found is not None
 
 
 def test_a_mark_counts_in_either_case_if_the_expression_ignores_it() -> None:
     for text in ("my SECRET=1", "my \N{LATIN SMALL LETTER LONG S}ecret=1"):
-        assert MarkedPattern("(?i)secret=", "secret").search(text) is not None
-    assert MarkedPattern("secret=", "secret").search("my SECRET=1") is None
+        assert LazyPattern("(?i)secret=", "secret").search(text) is not None
+    assert LazyPattern("secret=", "secret").search("my SECRET=1") is None
 
 
 def test_each_mark_is_needed_and_one_of_several() -> None:
-    pattern = MarkedPattern("[ab]=c", ("a", "b"), "=")
+    pattern = LazyPattern("[ab]=c", ("a", "b"), "=")
     assert pattern.fullmatch("a c") is None
     assert pattern.sub("", "= c") == "= c"
     assert list(pattern.finditer("a")) == []

@@ -15,7 +15,7 @@ import pytest
 
 from factorywager import errors
 from factorywager.cli.command_tree import SECTIONS
-from factorywager.stores.provider import NAMES
+from factorywager.stores.provider import BUILT_IN_NAMES
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
@@ -81,7 +81,7 @@ def test_environment_variables_are_documented() -> None:
 
 def test_stores_are_documented() -> None:
     page = (ROOT / "docs/stores/index.md").read_text()
-    for name in NAMES:
+    for name in BUILT_IN_NAMES:
         assert f"`{name}`" in page
 
 

@@ -73,7 +73,7 @@ def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path
     with store.access.writing(Deadline(10)) as opened:
 
         def child() -> None:
-            assert fork_guard.broken
+            assert fork_guard.forked_in_section
             with pytest.raises(UnavailableError, match="before the fork"):
                 opened.engine.execute("select 1")
             with pytest.raises(UnavailableError, match="forked during a vault operation"):
@@ -81,7 +81,7 @@ def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path
 
         assert status_of(fork(child)) == 0
         opened.entries.set(Ref("s", "n"), Secret("two"), None)
-    assert not fork_guard.broken
+    assert not fork_guard.forked_in_section
     value = run(store.get(Ref("s", "n"), _terms()))
     assert value is not None
     assert value.reveal() == "two"
@@ -169,7 +169,7 @@ def test_the_reentrancy_guard_is_reset_in_the_child() -> None:
 
 def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path) -> None:
     def acquire(seconds: float) -> lock.FileLock:
-        return run(lock.acquire(str(tmp_path / "lock"), Deadline(seconds), busy="held", hint="wait"))
+        return run(lock.acquire(str(tmp_path / "lock"), Deadline(seconds), busy_message="held", hint="wait"))
 
     held = acquire(5)
     reading, writing = os.pipe()
@@ -201,7 +201,7 @@ def test_a_stuck_guarded_section_delays_a_fork_for_a_limited_time(monkeypatch: p
     inside.wait(60)
     own.before_fork()
     own.after_fork_in_parent()
-    assert not own.broken
+    assert not own.forked_in_section
     assert own.try_enter()
     own.leave()
     own.before_fork()
@@ -209,7 +209,7 @@ def test_a_stuck_guarded_section_delays_a_fork_for_a_limited_time(monkeypatch: p
     thread.join(60)
     own._inside[-1] = 1  # as the child inherits it
     own.after_fork()
-    assert own.broken
+    assert own.forked_in_section
 
 
 def test_a_fork_that_was_never_ended_holds_nobody_up_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:

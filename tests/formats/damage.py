@@ -72,6 +72,6 @@ def check(read: Callable[[bytes, str], list[FoundValue]], raw: bytes) -> bool:
     for found in found_values:
         found.value.encode()
         found.key.encode()
-        for place in found.places:
+        for place in found.slots:
             assert 0 <= place.begin <= place.end <= len(raw)
     return True

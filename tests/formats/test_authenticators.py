@@ -16,7 +16,7 @@ import pytest
 from factorywager.errors import CorruptError
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue
-from factorywager.formats.one_time import OneTimeCodes
+from factorywager.formats.one_time import Totp
 from factorywager.formats.recognition import detect_format
 from factorywager.formats.registry import by_name
 from factorywager.matching.members import parse_members
@@ -80,7 +80,7 @@ def test_an_export_gives_oathtool_s_code(file: str) -> None:
     for mark in (b"", b"\xef\xbb\xbf"):
         (found,) = [each for each in _read(mark + _encode(EXPORTS[file]), file) if judge_found_value(each).suspicion]
         assert found.key.startswith("Shop.")
-        assert OneTimeCodes.read(found.value).at(1_700_000_000) == code
+        assert Totp.parse(found.value).code_at(1_700_000_000) == code
 
 
 def test_migrate_names_accounts_and_reports_those_without_codes(command: CommandLine) -> None:
@@ -105,7 +105,9 @@ def test_migrate_names_accounts_and_reports_those_without_codes(command: Command
 
 def test_a_list_in_utf_16_with_a_trashed_account() -> None:
     text = f"{URL}&codeDisplay={quote(json.dumps({'trashed': True}))}\n{URL}\n"
-    stays = {found.key: judge_found_value(found).why_not for found in _read(text.encode("utf-16"), "codes.txt")}
+    stays = {
+        found.key: judge_found_value(found).exclusion_reason for found in _read(text.encode("utf-16"), "codes.txt")
+    }
     assert stays == {"trash.Shop.otp": "in the trash", "Shop.otp": ""}
 
 
@@ -145,4 +147,4 @@ def test_damaged_exports() -> None:
 def test_a_stored_export_is_still_searched_for_as_it_is_written() -> None:
     whole = parse_members(json.dumps(EXPORTS["aegis-export.json"], indent=1))
     assert whole is not None
-    assert SEED in [found.value for found in whole.values if found.places]
+    assert SEED in [found.value for found in whole.values if found.slots]

@@ -122,14 +122,14 @@ def test_what_docker_refuses_stays_as_it_is(docker: Docker, auth: str) -> None:
     raw, key = configuration(docker, auth)
     assert "pars" in docker.account(raw)[1]
     (found,) = [found for found in by_name("docker").read(raw, "config.json", {}) if found.key == key]
-    assert (found.value, found.places) == (auth, ())
+    assert (found.value, found.slots) == (auth, ())
 
 
 def test_bytes_stay_where_docker_would_refuse_a_reference(docker: Docker) -> None:
     raw, key = configuration(docker, coded(b"bob:\xff"))
     assert not docker.account(raw)[1]
     (found,) = [found for found in by_name("docker").read(raw, "config.json", {}) if found.key == key]
-    assert not found.places
+    assert not found.slots
 
 
 def test_the_old_file_is_the_accounts_alone() -> None:

@@ -12,5 +12,5 @@ from factorywager.formats import fish
 )
 def test_lists_and_expanded_values_stay(value: str) -> None:
     (found,) = fish.read(f"set -gx TOKEN {value}\nset -e OLD NEW\n".encode(), "config.fish", {})
-    assert (found.key, found.places) == ("TOKEN", ())
+    assert (found.key, found.slots) == ("TOKEN", ())
     assert found.origin is not None

@@ -21,7 +21,9 @@ def _sort_values(raw: bytes, file: str) -> tuple[dict[str, str], dict[str, str]]
         if judge_found_value(found).suspicion and not judge_found_value(found).must_stay
     }
     return taken, {
-        found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).must_stay
+        found.key: judge_found_value(found).exclusion_reason
+        for found in found_values
+        if judge_found_value(found).must_stay
     }
 
 

@@ -15,7 +15,7 @@ import pytest
 from factorywager.formats import keepass
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue
-from factorywager.formats.one_time import OneTimeCodes
+from factorywager.formats.one_time import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -105,22 +105,22 @@ def test_a_password_is_what_keepassxc_shows(title: str, database: Path, found_va
 def test_a_password_without_a_fixed_value_is_skipped(title: str, found_values: dict[str, FoundValue]) -> None:
     judgement = judge_found_value(found_values[f"{title}.Password"])
     assert judgement.must_stay
-    assert UNRESOLVED[title][1] in judgement.why_not
+    assert UNRESOLVED[title][1] in judgement.exclusion_reason
 
 
 @pytest.mark.parametrize("title", SEEDS)
 def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, found_values: dict[str, FoundValue]) -> None:
-    codes = OneTimeCodes.read((found_values.get(f"{title}.otp") or found_values[f'{title}."TOTP Seed"']).value)
+    codes = Totp.parse((found_values.get(f"{title}.otp") or found_values[f'{title}."TOTP Seed"']).value)
     before = time.time()
     shown = _run_cli("show", "-q", "--totp", database, title).strip()
-    assert shown in {codes.at(moment) for moment in range(int(before), int(time.time()) + 1)}
+    assert shown in {codes.code_at(moment) for moment in range(int(before), int(time.time()) + 1)}
 
 
 @pytest.mark.parametrize("suffix", NATIVE)
 def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, found_values: dict[str, FoundValue]) -> None:
     argv = [*require("oathtool"), "--totp=sha256", "-d8", "-s60", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
-    assert OneTimeCodes.read(found_values[f"native{suffix}.TimeOtp-Secret{suffix}"].value).at(1_700_000_000) == code
+    assert Totp.parse(found_values[f"native{suffix}.TimeOtp-Secret{suffix}"].value).code_at(1_700_000_000) == code
 
 
 def test_migrate_stores_or_names_everything(command: CommandLine, database: Path) -> None:

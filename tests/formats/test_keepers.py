@@ -40,7 +40,11 @@ def database() -> bytes:
 @pytest.mark.long
 def test_a_keepass_database(database: bytes) -> None:
     found_values = unlock(database, "any.kdbx")
-    stay = {found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).must_stay}
+    stay = {
+        found.key: judge_found_value(found).exclusion_reason
+        for found in found_values
+        if judge_found_value(found).must_stay
+    }
     assert stay == {
         **dict.fromkeys(('"Recycle Bin.Old".UserName', '"Recycle Bin.Old".Password'), "in the recycle bin"),
         "Mail[0].former[0].Password": "a previous version",
@@ -56,7 +60,7 @@ def test_a_keepass_database(database: bytes) -> None:
         "Mail[1].UserName": "two",
         "Mail[1].Password": "second",
     }
-    assert not any(found.places for found in found_values)
+    assert not any(found.slots for found in found_values)
 
 
 @pytest.mark.long
@@ -210,7 +214,11 @@ def test_an_export_of_1password() -> None:
     }
     taken = {found.key for found in found_values if judge_found_value(found).suspicion}
     assert taken >= {"GitHub.password", "API.password", "archived.Old.password", "GitHub.answer"}
-    stay = {found.key: judge_found_value(found).why_not for found in found_values if judge_found_value(found).must_stay}
+    stay = {
+        found.key: judge_found_value(found).exclusion_reason
+        for found in found_values
+        if judge_found_value(found).must_stay
+    }
     assert stay == {"API.former[0]": "a previous password", "deleted.Gone.password": "the item is deleted"}
 
 

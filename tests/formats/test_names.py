@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.document import OTHERS_STAY
+from factorywager.formats.document import DUPLICATES_STAY_REMARK
 from factorywager.formats.found import FoundValue, rewrite_values
-from factorywager.formats.names import HIDDEN, make_display_keys, may_be_secret
+from factorywager.formats.names import REDACTED_NAME_REMARK, make_display_keys, may_be_secret
 from factorywager.formats.registry import by_name
 from harness.parts import require
 
@@ -60,13 +60,13 @@ def test_a_secret_is_no_part_of_a_key(form: str, text: str) -> None:
     assert found_values
     for found in found_values:
         assert not [secret for secret in SECRETS if secret in found.key.replace("%26", "&")]
-        assert ("hidden" in found.key) == (HIDDEN in found.remarks)
+        assert ("hidden" in found.key) == (REDACTED_NAME_REMARK in found.remarks)
     assert len({found.key for found in found_values}) == len(found_values)
 
 
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
 def test_keys_stay_when_the_values_go(form: str, text: str) -> None:
-    found_values = [found for found in read(form, text) if found.places]
+    found_values = [found for found in read(form, text) if found.slots]
     after = rewrite_values(text.encode(), [(found, REFERENCE) for found in found_values])
     values = by_name(form).read_values(after, "the file", {})
     assert {found.key: values.get(found.key) for found in found_values} == dict.fromkeys(
@@ -163,9 +163,9 @@ def test_a_repeated_name_is_reported_with_its_lines() -> None:
 )
 def test_a_value_that_stays_beside_the_stored_one_is_told(form: str, text: str) -> None:
     (found,) = read(form, text)
-    assert OTHERS_STAY in found.remarks
+    assert DUPLICATES_STAY_REMARK in found.remarks
     (found,) = read(form, text.replace("2", "1").replace("y", "x").replace("password b", "password a"))
-    assert OTHERS_STAY not in found.remarks
+    assert DUPLICATES_STAY_REMARK not in found.remarks
 
 
 @pytest.mark.external

@@ -35,7 +35,7 @@ def test_values_are_what_the_tool_sees(tool: Tool, sample: bytes) -> None:
     found_values = by_name(tool.format).read(sample, "any", {})
     assert {found.key: found.value for found in found_values} == tool.read(sample)
     assert len({found.key for found in found_values}) == len(found_values)
-    places = [place for found in found_values for place in found.places]
+    places = [place for found in found_values for place in found.slots]
     assert places
     for one, other in zip(sorted(places), sorted(places)[1:], strict=False):
         assert one.begin <= one.end <= other.begin
@@ -44,8 +44,8 @@ def test_values_are_what_the_tool_sees(tool: Tool, sample: bytes) -> None:
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
 def test_the_line_is_where_the_value_stands(tool: Tool, sample: bytes) -> None:
     for found in by_name(tool.format).read(sample, "any", {}):
-        if found.line is not None and found.places:
-            assert found.line in [sample.count(b"\n", 0, place.begin) + 1 for place in found.places]
+        if found.line is not None and found.slots:
+            assert found.line in [sample.count(b"\n", 0, place.begin) + 1 for place in found.slots]
 
 
 @pytest.mark.parametrize("tool", TOOLS, ids=lambda tool: tool.format)
@@ -65,7 +65,7 @@ def test_what_is_written_is_what_the_tool_reads_often(tool: Tool, data: st.DataO
 
 def check_rewriting(tool: Tool, data: st.DataObject) -> None:
     sample = data.draw(st.sampled_from(tool.samples))
-    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
+    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.slots]
     found = data.draw(st.sampled_from(found_values), label="found")
     text = data.draw(TEXT, label="text")
     if not tool.holds(found.key, text):
@@ -90,14 +90,14 @@ def _without(values: dict[str, str], *keys: str) -> dict[str, str]:
 
 def _between(sample: bytes, found: FoundValue) -> list[tuple[int, int]]:
     """What stands outside of the places of one value."""
-    edges = [0, *(edge for place in sorted(found.places) for edge in place[:2]), len(sample)]
+    edges = [0, *(edge for place in sorted(found.slots) for edge in place[:2]), len(sample)]
     return list(zip(edges[::2], edges[1::2], strict=True))
 
 
 @pytest.mark.parametrize(("tool", "sample"), SAMPLES)
 def test_all_values_at_once(tool: Tool, sample: bytes) -> None:
     """What a migration does: references for all, then nothing for all; and the same text again restores the file."""
-    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.places]
+    found_values = [found for found in by_name(tool.format).read(sample, "any", {}) if found.slots]
     for text in (REFERENCE, ""):
         after = tool.read(rewrite_values(sample, [(found, text) for found in found_values]))
         assert {found.key: after.get(found.key, "") for found in found_values} == dict.fromkeys(

@@ -261,7 +261,7 @@ def test_a_script_of_windows_has_no_carriage_returns() -> None:
     form = registry.by_name("shell")
     found_values = {found.key: found for found in form.read(text.replace("\n", "\r\n").encode(), "x.sh", {})}
     assert {key: found.value for key, found in found_values.items()} == {"A": "one", "C": "two", "D": "three"}
-    assert all(found.places for found in found_values.values())
+    assert all(found.slots for found in found_values.values())
     assert any("Windows line ending" in remark for remark in found_values["A"].remarks)
 
 

@@ -56,7 +56,7 @@ def _state(attributes: dict[str, Any], *marks: list[Any]) -> bytes:
 
 def _marked(raw: bytes) -> set[str]:
     found_values = detect_format(raw, "terraform.tfstate").read(raw, "terraform.tfstate", {})
-    assert all(not found.places for found in found_values)
+    assert all(not found.slots for found in found_values)
     return {found.key.removeprefix("resources[0].instances[0].attributes.") for found in found_values if found.secret}
 
 

@@ -79,7 +79,7 @@ WITHOUT: dict[str, Callable[[], None]] = {
 }
 
 if __name__ == "__main__":
-    keyctl.join_new_session_keyring(linked=False)
+    keyctl.join_new_session_keyring(link_user_keyring=False)
     keyctl.add_key(b"user", KEY, b"made-up", 7, keyctl.SESSION)
     os.dup2(os.open(os.environ["OUTSIDE"], os.O_RDONLY), 9)
     WITHOUT[sys.argv.pop(1)]()

@@ -15,7 +15,7 @@ from factorywager.stores.default_store import describe_fallback
 def dismiss_fallback_notice(env: Mapping[str, str]) -> None:
     """Make the user of this environment one who has already seen the notice that there is no keyring."""
     with patch.dict(os.environ, env, clear=True):
-        is_new_notice(describe_fallback("no D-Bus session bus found", Settings.current()), mark=True)
+        is_new_notice(describe_fallback("no D-Bus session bus found", Settings.current()), mark_seen=True)
 
 
 def remember_vault(home: Path) -> None:

@@ -34,8 +34,8 @@ def _flow(links: MiddlewareStack, operation: Operation, *rest: Any) -> Any:
         inside -= 1
 
 
-_real_flow = MiddlewareStack.flow
-MiddlewareStack.flow = _flow  # type: ignore[method-assign]
+_real_flow = MiddlewareStack.build_flow
+MiddlewareStack.build_flow = _flow  # type: ignore[method-assign]
 
 
 def _watch(kind: type, home: Callable[[Any], str]) -> None:

@@ -110,7 +110,7 @@ def _without_masks(text: bytes) -> bytes:
 @pytest.fixture(params=[256, 6], ids=["short values", "long values"])
 def near(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """How long a value is for which the engine looks; the random ones are shorter than that."""
-    monkeypatch.setattr("factorywager.matching.masker._NEAR", request.param)
+    monkeypatch.setattr("factorywager.matching.masker._TAIL_BYTES", request.param)
 
 
 @pytest.mark.usefixtures("near")

@@ -99,12 +99,12 @@ def test_a_place_that_is_used_again_while_it_is_read_gives_nothing(store: Watche
 
         entry = cache._entries[SERVICE, "token"]
 
-        def text(other: str = other, read: Callable[[], str] = entry.text) -> str:
+        def text(other: str = other, read: Callable[[], str] = entry.read_text) -> str:
             secrets.clear()
             assert secrets.get(SERVICE, "other") == other
             return read()
 
-        entry.text = text
+        entry.read_text = text
         assert cache.lookup((SERVICE, "token")) is None
         assert secrets.get(SERVICE, "token") == "one"
 

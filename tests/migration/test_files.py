@@ -26,8 +26,8 @@ from factorywager.flow.progress import Progress
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.transaction import MigrationPhase
 from factorywager.model import Ref, Secret
-from factorywager.project.migrated.notes import MIGRATIONS, FileTreatment
-from factorywager.project.value_files import KIND
+from factorywager.project.migrated.notes import MIGRATION_JOURNALS, FileTreatment
+from factorywager.project.value_files import CREDENTIALS_FILE
 from factorywager.records.reader import JournalReader
 from factorywager.records.writer import UNDO_SECONDS
 from factorywager.stores.store import Options
@@ -141,9 +141,9 @@ def test_a_file_and_a_directory_that_are_not_ours(tmp_path: Path) -> None:
     def work() -> None:
         os.seteuid(65534)
         with pytest.raises(AccessDeniedError):
-            read_user_file(str(place / "secret.env"), KIND, Deadline(5))
+            read_user_file(str(place / "secret.env"), CREDENTIALS_FILE, Deadline(5))
         with pytest.raises(AccessDeniedError):
-            FileDraft(str(place / "public.env"), str(place / "draft"), KIND).write(b"")
+            FileDraft(str(place / "public.env"), str(place / "draft"), CREDENTIALS_FILE).write(b"")
 
     try:
         assert status_of(fork(work)) == 0
@@ -162,7 +162,7 @@ def test_a_limit_on_file_sizes(on_vault: Workshop) -> None:
         sys.dont_write_bytecode = True  # Python would keep a truncated .pyc
         resource.setrlimit(resource.RLIMIT_FSIZE, (40_000, 40_000))
         with pytest.raises(StorageFullError):
-            FileDraft(str(on_vault.file), str(at), KIND).write(on_vault.file.read_bytes())
+            FileDraft(str(on_vault.file), str(at), CREDENTIALS_FILE).write(on_vault.file.read_bytes())
 
     assert status_of(fork(work)) == 0
     assert on_vault.left_over() == []
@@ -306,7 +306,9 @@ def test_what_another_migration_s_file_relies_on_is_not_taken_back(on_vault: Wor
 def test_migrations_wait_for_each_other_and_not_for_ever(on_vault: Workshop, file: Path) -> None:
     def meddle(progress: Progress) -> None:
         if progress.what is MigrationPhase.STORING:
-            impatient = JournalReader(VaultStore(os.environ["FACTORYWAGER_HOME"]), MIGRATIONS, lambda: terms(0.1))
+            impatient = JournalReader(
+                VaultStore(os.environ["FACTORYWAGER_HOME"]), MIGRATION_JOURNALS, lambda: terms(0.1)
+            )
             with pytest.raises(DeadlineError, match="another migration"):
                 run(impatient.open_writer())
             waited.append(progress.done)
@@ -406,12 +408,12 @@ def test_the_copy_is_encrypted_and_removed_in_time_or_on_demand(
 
 
 def test_nothing_is_undone_when_the_key_of_the_records_is_gone(on_vault: Workshop, file: Path) -> None:
-    from factorywager.model.ref import VAULT
+    from factorywager.model.ref import VAULT_KEYS_SERVICE
 
     on_vault.migrate()
     with on_vault.operations() as operations:
-        for info in run(operations.list(VAULT)):
-            run(operations.internally("the test").delete(Ref(VAULT, info.name)))
+        for info in run(operations.list(VAULT_KEYS_SERVICE)):
+            run(operations.internally("the test").delete(Ref(VAULT_KEYS_SERVICE, info.name)))
     for copy in Path(os.environ["FACTORYWAGER_HOME"]).glob("*/*/*.copy"):  # which the vault opens by itself
         copy.unlink()
     with pytest.raises(NotFoundError, match="records of earlier migrations") as caught:

@@ -8,7 +8,7 @@ import re
 import pytest
 
 from factorywager.cli.statuses import EXIT_FOUND
-from factorywager.formats.document import OTHERS_STAY
+from factorywager.formats.document import DUPLICATES_STAY_REMARK
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -125,7 +125,7 @@ def test_a_secret_on_another_line_of_a_name_is_left_and_reported(file: str, text
         for options in (["--dry-run"], ["--replace"], []):  # the last finds references
             done = command("migrate", file, *options, "--json", "--service", f"com.example.status-{status}")
             assert done.status == status, (options, done.err)
-            left = [one["looks_like"] for one in json.loads(done.out)["left"] if one["why"] == OTHERS_STAY]
+            left = [one["looks_like"] for one in json.loads(done.out)["left"] if one["why"] == DUPLICATES_STAY_REMARK]
             assert any(left) == (status == EXIT_FOUND), options
 
 

@@ -12,8 +12,8 @@ from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.migrated import legacy_records
-from factorywager.project.migrated.notes import MIGRATIONS, FileTreatment
-from factorywager.records.journal import SERVICE
+from factorywager.project.migrated.notes import MIGRATION_JOURNALS, FileTreatment
+from factorywager.records.journal import JOURNAL_SERVICE
 from factorywager.records.reader import JournalReader
 from factorywager.stores import vault
 from harness.forks import die_at_line, fork, status_of
@@ -145,10 +145,12 @@ def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Worksh
 def test_who_reads_while_another_process_converts_sees_the_run(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES, former=FORMER)
     with on_vault.operations() as operations:
-        records = JournalReader.of(operations, MIGRATIONS)
+        records = JournalReader.from_operations(operations, MIGRATION_JOURNALS)
         run(records.locate())
-        ledger = run(JournalReader.of(operations, MIGRATIONS).open_writer())
+        ledger = run(JournalReader.from_operations(operations, MIGRATION_JOURNALS).open_writer())
         ledger.close()
         (journal,) = run(records.journals())
         assert run(records.read_saved(journal, "former/two")) == Secret("what was there")
-        assert run(records.vault.get(Ref(SERVICE, f"{journal.identity}/kept/file/0"), records.terms())) is not None
+        assert (
+            run(records.vault.get(Ref(JOURNAL_SERVICE, f"{journal.identity}/kept/file/0"), records.terms())) is not None
+        )

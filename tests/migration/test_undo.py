@@ -431,11 +431,11 @@ def test_a_dry_run_refuses_a_folder_that_cannot_be_written_to(on_vault: Workshop
     def work() -> None:
         os.seteuid(65534)
         with pytest.raises(AccessDeniedError):
-            exchange.FileDraft(str(file), str(place / "draft"), source.KIND).check_writable(b"KEY=\n")
+            exchange.FileDraft(str(file), str(place / "draft"), source.CREDENTIALS_FILE).check_writable(b"KEY=\n")
 
     try:
         assert status_of(fork(work)) == 0
-        exchange.FileDraft(str(file), str(place / "draft"), source.KIND).check_writable(b"KEY=\n")
+        exchange.FileDraft(str(file), str(place / "draft"), source.CREDENTIALS_FILE).check_writable(b"KEY=\n")
         assert os.listdir(place) == ["public.env"]
     finally:
         file.unlink()

@@ -17,7 +17,7 @@ from typing import Final, Literal, TypeAlias
 
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.project.migrated.notes import MIGRATIONS
+from factorywager.project.migrated.notes import MIGRATION_JOURNALS
 from factorywager.records.reader import JournalReader
 from factorywager.records.vaults import make_record_directory
 from factorywager.stores.store import Options
@@ -99,7 +99,7 @@ def leave(
 def left_in_records(workshop: Workshop) -> list[str]:
     """The names that are left in that version's part of the records' vault."""
     with workshop.operations() as operations:
-        records = JournalReader.of(operations, MIGRATIONS)
+        records = JournalReader.from_operations(operations, MIGRATION_JOURNALS)
         return [info.name for info in run(records.vault.list(SERVICE, records.terms()))]
 
 
@@ -107,7 +107,8 @@ def vault_of(workshop: Workshop) -> list[bytes]:
     """The bytes of the records' vault."""
     with workshop.operations() as operations:
         return [
-            path.read_bytes() for path in sorted(Path(JournalReader.of(operations, MIGRATIONS).directory).iterdir())
+            path.read_bytes()
+            for path in sorted(Path(JournalReader.from_operations(operations, MIGRATION_JOURNALS).directory).iterdir())
         ]
 
 
@@ -117,7 +118,7 @@ def _print(kind: bytes, data: bytes) -> str:
 
 def _write(workshop: Workshop, records: Mapping[str, bytes]) -> None:
     with workshop.operations() as operations:
-        vault, terms = (of := JournalReader.of(operations, MIGRATIONS)).vault, of.terms
+        vault, terms = (of := JournalReader.from_operations(operations, MIGRATION_JOURNALS)).vault, of.terms
         make_record_directory(of.directory)
         run(vault.admin.ensure(Mode.SEALED, terms()))
         run(vault.set_many(SERVICE, {name: Secret(raw) for name, raw in records.items()}, terms(), Options()))

@@ -71,7 +71,7 @@ class Workshop(NamedTuple):
     def resume(self, progress: OnProgress = ignore_progress) -> bool:
         """Whether there was anything to resume."""
         with self.migrations() as migrations:
-            if not any(journal.unfinished for journal in run(migrations.list_journals())):
+            if not any(journal.is_unfinished for journal in run(migrations.list_journals())):
                 return False
             run(migrations.resume(progress=progress))
             return True

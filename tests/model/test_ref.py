@@ -8,23 +8,23 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.api.arguments import read_name, read_names, read_ref, read_set, read_values
+from factorywager.api.arguments import read_name, read_names, read_ref, read_set_args, read_values
 from factorywager.errors import ArgumentError, ArgumentTypeError, ArgumentValueError
 from factorywager.model import Ref
-from factorywager.model.ref import EMPTY, HAS_NUL, NOT_UTF8, validate_name
+from factorywager.model.ref import EMPTY_NAME_MESSAGE, NOT_UTF8_MESSAGE, NUL_MESSAGE, validate_name
 from factorywager.stores.conjur.names import encode_variable_id
 
 
 @pytest.mark.parametrize(
     ("service", "name", "kind", "message"),
     [
-        ("", "n", ArgumentTypeError, EMPTY),
-        ("s", "", ArgumentTypeError, EMPTY),
-        ("\0", "", ArgumentTypeError, EMPTY),  # Bun looks for emptiness first
-        ("s\0", "n", ArgumentValueError, HAS_NUL),
-        ("s", "\0n", ArgumentValueError, HAS_NUL),
-        ("\ud800", "n\0", ArgumentValueError, HAS_NUL),
-        ("s", "\ud800", ArgumentValueError, NOT_UTF8),
+        ("", "n", ArgumentTypeError, EMPTY_NAME_MESSAGE),
+        ("s", "", ArgumentTypeError, EMPTY_NAME_MESSAGE),
+        ("\0", "", ArgumentTypeError, EMPTY_NAME_MESSAGE),  # Bun looks for emptiness first
+        ("s\0", "n", ArgumentValueError, NUL_MESSAGE),
+        ("s", "\0n", ArgumentValueError, NUL_MESSAGE),
+        ("\ud800", "n\0", ArgumentValueError, NUL_MESSAGE),
+        ("s", "\ud800", ArgumentValueError, NOT_UTF8_MESSAGE),
     ],
 )
 def test_invalid_names_are_rejected(service: str, name: str, kind: type[ArgumentError], message: str) -> None:
@@ -55,7 +55,7 @@ def test_a_member_of_an_enum_names_the_entry_of_its_text() -> None:
     """Stores and hints format names, and such a member is formatted as `Entry.NAME`."""
     ref = read_ref("get", Entry.SERVICE, Entry.NAME)
     assert str(ref) == encode_variable_id(ref) == "com.example.tool/api-token"
-    assert ref == read_set(Entry.SERVICE, Entry.NAME, "v", "local", False).ref
+    assert ref == read_set_args(Entry.SERVICE, Entry.NAME, "v", "local", False).ref
     assert f"{read_name(Entry.SERVICE)}" == "com.example.tool"
     for names in (read_names([Entry.NAME]), read_values({Entry.NAME: "v"})):
         assert [f"{name}" for name in names or ()] == ["api-token"]

@@ -12,23 +12,28 @@ from factorywager.model import ref as reserved
 from factorywager.model import standard_names
 
 
-@pytest.mark.parametrize("service", [reserved.VAULT, reserved.SCAN, reserved.DOCTOR, reserved.ROTATIONS])
+@pytest.mark.parametrize(
+    "service", [reserved.VAULT_KEYS_SERVICE, reserved.SCAN_SERVICE, reserved.DOCTOR_SERVICE, reserved.ROTATIONS_SERVICE]
+)
 def test_the_program_s_own_services_are_reserved(service: str) -> None:
     assert reserved.is_reserved(service)
     assert not reserved.is_reserved(f"{service}.more")
 
 
 def test_a_throwaway_service_is_reserved_with_its_family() -> None:
-    first, second = reserved.make_temporary_service(reserved.BENCH), reserved.make_temporary_service(reserved.BENCH)
+    first, second = (
+        reserved.make_temporary_service(reserved.BENCH_SERVICE),
+        reserved.make_temporary_service(reserved.BENCH_SERVICE),
+    )
     assert first != second
-    assert all(map(reserved.is_reserved, (reserved.BENCH, first, f"{second}.more")))
+    assert all(map(reserved.is_reserved, (reserved.BENCH_SERVICE, first, f"{second}.more")))
 
 
 @pytest.mark.parametrize(
     "service",
     [
         standard_names.SERVICE,
-        reserved.HELPERS,
+        reserved.HELPERS_SERVICE,
         "com.factorywager.demo.0a1b2c3d",
         "com.factorywager",
         "com.factorywager.scanner",

@@ -27,7 +27,7 @@ from factorywager.model.settings import (
     Settings,
     describe_origin,
 )
-from factorywager.stores.provider import NAMES
+from factorywager.stores.provider import BUILT_IN_NAMES
 from harness.sources import ROOT as SOURCE
 from harness.sources import trees
 
@@ -118,7 +118,7 @@ def test_a_facade_says_which_variable_is_wrong(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setenv("FACTORYWAGER_STORE", "volt")
     with pytest.raises(ArgumentValueError, match=r"unknown store 'volt' .*FACTORYWAGER_STORE") as caught:
         Secrets().get("com.example.settings", "token")  # the environment counts when it is first used
-    assert all(name in (caught.value.hint or "") for name in NAMES)
+    assert all(name in (caught.value.hint or "") for name in BUILT_IN_NAMES)
 
 
 def test_every_origin_can_be_described() -> None:

@@ -128,7 +128,7 @@ def test_middleware_can_record_a_call_before_it_runs(full: FullStore) -> None:
     def write_down(operation, context, onward) -> Flow[Any]:
         yield Work(lambda: order.append(f"about to {operation.verb}"), context.terms.deadline)
         result = yield from onward()
-        yield Work(lambda: order.append(f"did {operation.verb} in {context.store}"), context.terms.deadline)
+        yield Work(lambda: order.append(f"did {operation.verb} in {context.store_name}"), context.terms.deadline)
         return result
 
     full.asked = order
@@ -344,7 +344,7 @@ def test_observers_see_any_other_error_as_failed(full: FullStore) -> None:
 
 # --- this program's own services ------------------------------------------------------------------------
 
-RESERVED = [reserved.VAULT, reserved.SCAN, f"{reserved.BENCH}.run"]
+RESERVED = [reserved.VAULT_KEYS_SERVICE, reserved.SCAN_SERVICE, f"{reserved.BENCH_SERVICE}.run"]
 
 
 @pytest.mark.parametrize("service", RESERVED)
@@ -374,16 +374,16 @@ def test_a_reserved_service_is_not_written_to_by_accident(full: FullStore, servi
 def test_reserved_services_are_listed_only_when_asked_for(full: FullStore) -> None:
     full.put("token")
     own = Operations(full).internally("bookkeeping")
-    blocking.run(own.set(Ref(reserved.SCAN, "key"), _made()))
+    blocking.run(own.set(Ref(reserved.SCAN_SERVICE, "key"), _made()))
     operations = Operations(full)
 
     def names(infos: list[Info]) -> list[str]:
         return [info.service for info in infos]
 
     assert names(blocking.run(operations.list())) == [SERVICE]
-    assert names(blocking.run(operations.list(reserved.SCAN))) == [reserved.SCAN]
-    assert names(blocking.run(own.list())) == [SERVICE, reserved.SCAN]
-    assert blocking.run(operations.get(Ref(reserved.SCAN, "key"))) is not None
+    assert names(blocking.run(operations.list(reserved.SCAN_SERVICE))) == [reserved.SCAN_SERVICE]
+    assert names(blocking.run(own.list())) == [SERVICE, reserved.SCAN_SERVICE]
+    assert blocking.run(operations.get(Ref(reserved.SCAN_SERVICE, "key"))) is not None
 
 
 def test_internal_calls_report_their_caller_and_purpose(full: FullStore) -> None:

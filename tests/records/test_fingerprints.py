@@ -17,31 +17,31 @@ from factorywager.stores.memory import MemoryStore
 
 def test_a_fingerprint_is_an_hmac_of_the_kind_and_the_value() -> None:
     prints = Fingerprints(Secret("key"))
-    assert prints.of_value(Secret("made up")) == hmac.digest(b"key", b"value\0made up", "sha256").hex()
-    assert prints.of("value", b"made up") == prints.of_value(Secret("made up"))
-    assert prints.of("file", b"made up") != prints.of("value", b"made up")
+    assert prints.compute_for_value(Secret("made up")) == hmac.digest(b"key", b"value\0made up", "sha256").hex()
+    assert prints.compute("value", b"made up") == prints.compute_for_value(Secret("made up"))
+    assert prints.compute("file", b"made up") != prints.compute("value", b"made up")
 
 
 def test_parts_cannot_run_into_each_other() -> None:
     prints = Fingerprints()
-    assert prints.of("two", b"a", b"bc") != prints.of("two", b"ab", b"c")
+    assert prints.compute("two", b"a", b"bc") != prints.compute("two", b"ab", b"c")
 
 
 def test_a_random_key_is_another_each_time_and_can_be_kept() -> None:
     first, second = Fingerprints(), Fingerprints()
-    assert first.of("x", b"1") != second.of("x", b"1")
-    kept = Fingerprints(first.key())
+    assert first.compute("x", b"1") != second.compute("x", b"1")
+    kept = Fingerprints(first.copy_key())
     first.wipe()
-    assert kept.of("x", b"1") != second.of("x", b"1")
+    assert kept.compute("x", b"1") != second.compute("x", b"1")
     with pytest.raises(SecretReleasedError):
-        first.of("x", b"1")
+        first.compute("x", b"1")
 
 
 def test_find_never_writes_and_obtain_creates_one_key() -> None:
     operations = Operations(MemoryStore())
     assert run(keys.find(operations)) is None
     assert run(operations.list()) == []
-    made = run(keys.obtain(operations))
+    made = run(keys.get_or_create(operations))
     found = run(keys.find(operations))
     assert found is not None
-    assert found.of("x", b"1") == made.of("x", b"1") == run(keys.obtain(operations)).of("x", b"1")
+    assert found.compute("x", b"1") == made.compute("x", b"1") == run(keys.get_or_create(operations)).compute("x", b"1")

@@ -17,9 +17,9 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
-from factorywager.project.migrated.notes import MIGRATIONS
+from factorywager.project.migrated.notes import MIGRATION_JOURNALS
 from factorywager.records.journal import (
-    SERVICE,
+    JOURNAL_SERVICE,
     Codec,
     Journal,
     Stage,
@@ -32,7 +32,7 @@ from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 
-ROOMS = (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS, LEASES)
+ROOMS = (MIGRATION_JOURNALS, ROTATIONS, SYNCS, INTEGRATIONS, LEASES)
 NOW = 1_800_000_000
 
 
@@ -60,7 +60,7 @@ THIRD = Codec(
 
 def records_of(codec: Codec[Any]) -> JournalReader[Any]:
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
-    return JournalReader.of(operations, JournalKind("trials", "trial", codec))
+    return JournalReader.from_operations(operations, JournalKind("trials", "trial", codec))
 
 
 def test_items_of_an_earlier_form_are_converted() -> None:
@@ -99,7 +99,7 @@ def test_a_run_is_written_in_the_latest_form_when_it_gets_on() -> None:
 def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[JournalReader[Any]], Any]) -> None:
     ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one")], {}, NOW))
-    run(ledger.records.vault.set(Ref(SERVICE, "format"), Secret("2"), ledger.records.terms(), Options()))
+    run(ledger.reader.vault.set(Ref(JOURNAL_SERVICE, "format"), Secret("2"), ledger.reader.terms(), Options()))
     ledger.close()
     with pytest.raises(UnavailableError, match="the records of earlier runs: written by a newer version"):
         run(act(records_of(FIRST)))

@@ -66,17 +66,17 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
 
 def test_a_run_is_found_although_nobody_knows_where_the_home_was(own_environment: None) -> None:
     operations = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=30)
-    ledger = run(JournalReader.of(operations, INTEGRATIONS).open_writer())
+    ledger = run(JournalReader.from_operations(operations, INTEGRATIONS).open_writer())
     journal = run(ledger.begin([IntegrationRecord("npm", "/made-up", False)], {}, 1_800_000_000))
 
     def damage(entries: VaultEntries) -> None:
         entries._engine.execute("update versions set sealed = zeroblob(40) where name like '%/kept/home'")
 
     terms = Terms(Deadline(30), False)
-    run(ledger.records.vault.access.write(damage, terms))
+    run(ledger.reader.vault.access.write(damage, terms))
     (found,) = run(ledger.journals())
     assert found == journal
-    assert run(ledger.records.read_relocation(found))("/made-up") == "/made-up"
+    assert run(ledger.reader.read_relocation(found))("/made-up") == "/made-up"
     ledger.close()
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.model.settings import DELIVERED
+from factorywager.model.settings import DELIVERED_VARIABLE
 from harness.command_line import CommandLine
 from migration.importing.workshop import NEXT, write
 
@@ -126,9 +126,9 @@ def test_without_a_writable_home(projects: CommandLine, tmp_path_factory: pytest
 
 def test_the_record_depends_on_the_users_key(projects: CommandLine, tmp_path: Path) -> None:
     records = [
-        projects("run", "--", "printenv", DELIVERED, env={"XDG_STATE_HOME": str(tmp_path / name)}).out.rpartition(b".")[
-            2
-        ]
+        projects(
+            "run", "--", "printenv", DELIVERED_VARIABLE, env={"XDG_STATE_HOME": str(tmp_path / name)}
+        ).out.rpartition(b".")[2]
         for name in ("a", "a", "b")
     ]
     assert records[0] == records[1] != records[2]

@@ -98,7 +98,7 @@ def _carried(
     reader.join(WAIT_TIMEOUT)
     os.close(read)
     assert at_end
-    assert relay.broken is None
+    assert relay.filter_error is None
     return bytes(came)
 
 
@@ -164,7 +164,7 @@ def test_a_program_learns_that_nobody_reads() -> None:
     with pytest.raises(BrokenPipeError):
         _fill(inner)
     assert relay.finish()
-    assert relay.failure is None
+    assert relay.write_error is None
     os.close(inner)
     os.close(target)
 
@@ -180,7 +180,7 @@ def test_a_stream_is_closed_if_masking_fails() -> None:
     with pytest.raises(BrokenPipeError):
         _fill(inner)
     assert relay.finish()
-    assert isinstance(relay.broken, MemoryError)
+    assert isinstance(relay.filter_error, MemoryError)
     os.close(target)
     assert os.read(read, 1) == b""
     os.close(read)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.model.wsl import share_with_windows
+from factorywager.model.wsl import build_wslenv
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -36,7 +36,7 @@ def test_wslenv_keeps_the_user_s_entries(monkeypatch: pytest.MonkeyPatch, before
     monkeypatch.setenv("GONE", "of an outer run")
     names = ["KEY", "Path", "NODE_OPTIONS", "npm_config_//host/:_authToken"]
     environment = dict.fromkeys([*names, "FILE"], "x") | {"WSLENV": before}
-    assert share_with_windows(environment, [*names, "UNSET"], ["FILE"]).get("WSLENV") == after
+    assert build_wslenv(environment, [*names, "UNSET"], ["FILE"]).get("WSLENV") == after
 
 
 def _import_project(command: CommandLine) -> None:

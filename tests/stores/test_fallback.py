@@ -44,7 +44,7 @@ def test_every_place_before_the_value_is_asked_once_and_remembered(answers: list
     end = answers.index("has it") if "has it" in answers else len(answers)
     assert [place.asked for place in places] == [1] * min(end + 1, len(places)) + [0] * (len(places) - end - 1)
     assert (found is None) == (end == len(answers))
-    assert [(each.place, each.failure is not None) for each in tried] == [
+    assert [(each.name, each.failure is not None) for each in tried] == [
         (place.name, answer == "fails") for place, answer in zip(places[:end], answers, strict=False)
     ]
     if found is not None:

@@ -47,7 +47,7 @@ def test_a_place_is_known_by_its_marks(
     assert [place.name for place in found] == names
     assert advice in (found[0].advice or "")
     assert found[0].where.split()[0] in ("in", "over")
-    mark = found[0].mark
+    mark = found[0].detected_by
     assert mark.removeprefix("$") in environ if mark.startswith("$") else mark in files
 
 

@@ -20,8 +20,8 @@ from factorywager.stores.choice import FixedChoice, as_choice
 from factorywager.stores.credential_manager.store import PERSIST
 from factorywager.stores.keychain.store import UNRESTRICTED
 from factorywager.stores.memory import MemoryStore
-from factorywager.stores.provider import NAMES, is_supported
-from factorywager.stores.registry import BY_NAME, PROVIDERS, open_store
+from factorywager.stores.provider import BUILT_IN_NAMES, is_supported
+from factorywager.stores.registry import BUILT_IN_BY_NAME, PROVIDERS, open_store
 from factorywager.stores.store import Option, Options, Terms
 
 REF = Ref("com.example.tool", "token")
@@ -75,7 +75,7 @@ def _refused(name: str) -> UnavailableError:
 
 def test_a_valid_plugin_provides_a_store(install: Install) -> None:
     install("acme")
-    assert PROVIDERS.names() == (*NAMES, "acme")
+    assert PROVIDERS.names() == (*BUILT_IN_NAMES, "acme")
     secrets = Secrets("acme")
     secrets.set(*REF, "made-up")
     assert secrets.get(*REF) == "made-up"
@@ -127,14 +127,14 @@ def test_what_its_open_raises_is_named_unless_it_is_ours(install: Install) -> No
 
 
 def test_a_built_in_name_is_never_taken_and_doctor_says_so(install: Install) -> None:
-    for name in NAMES:
+    for name in BUILT_IN_NAMES:
         install(name, "raise SystemExit\n")
-    assert PROVIDERS.names() == NAMES
+    assert PROVIDERS.names() == BUILT_IN_NAMES
     with Secrets("memory", interactive=False) as secrets:
         secrets.set(*REF, "made-up")
         report = run(doctor.examine(secrets.operations, Settings.current(store="memory")))
     notes = [finding for finding in report.sections["providers"] if finding.state == "note"]
-    assert {finding.what for finding in notes} == set(NAMES)
+    assert {finding.what for finding in notes} == set(BUILT_IN_NAMES)
     assert all("acme-stores" in finding.detail for finding in notes)
 
 
@@ -261,4 +261,4 @@ def test_bun_s_options_are_declared_where_they_act() -> None:
 
 
 def test_the_names_for_help_are_those_of_the_built_in_stores() -> None:
-    assert ("auto", *BY_NAME) == NAMES
+    assert ("auto", *BUILT_IN_BY_NAME) == BUILT_IN_NAMES

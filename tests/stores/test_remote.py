@@ -1,4 +1,4 @@
-"""`stores.remote.map_names`: many requests to one server."""
+"""`stores.remote.request_each`: many requests to one server."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from factorywager.flow import Deadline, Flow, Work, abandoned_calls, asynchronous
-from factorywager.stores.remote import map_names
+from factorywager.stores.remote import request_each
 from factorywager.stores.store import Terms
 
 AMPLE = 60.0
@@ -29,7 +29,7 @@ def test_asyncio_uses_one_worker_thread_for_a_fast_server() -> None:
     def one(_name: str) -> Flow[int]:
         return (yield Work(threading.get_ident, terms().deadline))
 
-    first, *others = asyncio.run(asynchronous.run(map_names(NAMES, one, terms(), reads=True))).values()
+    first, *others = asyncio.run(asynchronous.run(request_each(NAMES, one, terms(), is_read_only=True))).values()
     assert threading.get_ident() not in {first, *others}
     assert len({*others}) == 1
 
@@ -46,7 +46,7 @@ def test_a_canceled_task_asks_for_nothing_more() -> None:
 
     async def main() -> None:
         abandoned_calls.get_abandoned_calls()
-        task = asyncio.create_task(asynchronous.run(map_names(NAMES, one, terms(), reads=True)))
+        task = asyncio.create_task(asynchronous.run(request_each(NAMES, one, terms(), is_read_only=True)))
         await asyncio.to_thread(waits.wait)
         task.cancel()
         with pytest.raises(asyncio.CancelledError):

@@ -14,7 +14,7 @@ from ..flow import Request
 from ..flow.blocking import scrub_error
 from ..model import Ref, Secret
 from ..model.named_tuple import NamedTuple
-from ..model.ref import HAS_NUL, NOT_UTF8, validate_name
+from ..model.ref import NOT_UTF8_MESSAGE, NUL_MESSAGE, validate_name
 
 if TYPE_CHECKING:
     from ..middleware.observers import Observer
@@ -63,7 +63,7 @@ def read_ref(verb: str, service: object, name: object, default_service: str | No
     return _validate_ref(*_unpack(verb, service, name, default_service))
 
 
-def read_make(
+def read_get_or_create_args(
     service: object, name: object, make: object, default_service: str | None = None
 ) -> tuple[Ref, Callable[[], object]]:
     """A call of ``get_or_create``; see `read_ref`.  A mapping may also hold ``make``.
@@ -121,7 +121,7 @@ def read_values(values: object) -> dict[str, Secret]:
     return secrets
 
 
-def read_set(
+def read_set_args(
     service: object,
     name: object,
     value: object,
@@ -173,18 +173,18 @@ def read_value(value: object) -> Secret:
     """
     if isinstance(value, str):
         if "\0" in value:
-            raise ArgumentValueError(HAS_NUL)
+            raise ArgumentValueError(NUL_MESSAGE)
         return Secret(value)
     if not isinstance(value, Secret):
         raise ArgumentTypeError(VALUE_NOT_STRING)
     secret = Secret(value.bytes)
     if 0 in secret.bytes:
         secret.wipe()
-        raise ArgumentValueError(HAS_NUL)
+        raise ArgumentValueError(NUL_MESSAGE)
     return secret
 
 
-def read_text(value: object) -> Secret:
+def read_text_value(value: object) -> Secret:
     """A value that is returned as text once it is stored; see `read_value`.
 
     Raises:
@@ -195,12 +195,12 @@ def read_text(value: object) -> Secret:
 
     if not is_text(secret):
         secret.wipe()
-        raise ArgumentValueError(NOT_UTF8)
+        raise ArgumentValueError(NOT_UTF8_MESSAGE)
     return secret
 
 
 def call_value_factory(make: Callable[[], object]) -> Secret | Request[Secret]:
-    """Call ``make`` and validate its result with `read_text`. A rejected value is in no frame of the traceback.
+    """Call ``make`` and validate its result with `read_text_value`. A rejected value is in no frame of the traceback.
 
     For a coroutine function, return a request that awaits the value.
     """
@@ -210,7 +210,7 @@ def call_value_factory(make: Callable[[], object]) -> Secret | Request[Secret]:
 
 def _validate_factory_result(result: object) -> Secret:
     try:
-        return read_text(result)
+        return read_text_value(result)
     except (ArgumentTypeError, ArgumentValueError) as error:
         scrub_error(error)
         raise
@@ -259,7 +259,7 @@ def read_observers(observers: Collection[Observer] | None) -> Collection[Observe
     return observers
 
 
-def read_number(number: object) -> int:
+def read_version_number(number: object) -> int:
     """The number of a version.
 
     Raises:

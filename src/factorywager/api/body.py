@@ -27,15 +27,15 @@ from ..stores.store import Options, Store, checked_expiry
 from .arguments import (
     MISSING,
     call_value_factory,
-    read_make,
+    read_get_or_create_args,
     read_name,
     read_names,
-    read_number,
     read_observers,
     read_ref,
     read_seconds,
-    read_set,
+    read_set_args,
     read_values,
+    read_version_number,
 )
 
 if TYPE_CHECKING:
@@ -230,7 +230,7 @@ class SecretsBase:
             allow_unrestricted_access: macOS only. Let other applications read the secret without a prompt.
             expires: a timezone-aware datetime. Reading the secret after this time issues a warning.
         """
-        call = read_set(service, name, value, persist, allow_unrestricted_access, self._service)
+        call = read_set_args(service, name, value, persist, allow_unrestricted_access, self._service)
         if expires is None and isinstance(service, Mapping):
             expires = cast("datetime | None", service.get("expires"))
         try:
@@ -270,7 +270,7 @@ class SecretsBase:
         Call it like `get` with an extra ``make`` argument, or as ``get_or_create("name", make)``. With `AsyncSecrets`,
         ``make`` may be a coroutine function.
         """
-        ref, factory = read_make(service, name, make, self._service)
+        ref, factory = read_get_or_create_args(service, name, make, self._service)
         return reveal_value(
             self._operations, ref, self._operations.texts.get_or_create(ref, lambda: call_value_factory(factory))
         )
@@ -342,7 +342,9 @@ class SecretsBase:
         .. versionadded:: 1.4
         """
         ref = read_ref("get_version", service, name, self._service)
-        return reveal_optional(self._operations, ref, self._operations.texts.get_version(ref, read_number(number)))
+        return reveal_optional(
+            self._operations, ref, self._operations.texts.get_version(ref, read_version_number(number))
+        )
 
     @verb
     def restore(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING, *, number: int) -> Flow[None]:
@@ -353,7 +355,7 @@ class SecretsBase:
 
         .. versionadded:: 1.4
         """
-        return self._operations.restore(read_ref("restore", service, name, self._service), read_number(number))
+        return self._operations.restore(read_ref("restore", service, name, self._service), read_version_number(number))
 
     # --- internals--------------------------------------------------------------------------------
 

@@ -9,7 +9,7 @@ from ..errors import ArgumentTypeError, NotFoundError
 from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Ref, Secret, standard_names
-from .arguments import MISSING, read_name, read_names, read_set
+from .arguments import MISSING, read_name, read_names, read_set_args
 from .body import SecretsBase, reveal_optional, reveal_value, warn_on_failure
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ class SecretsManagerBase(ServiceBoundBase):
     @verb
     def store_securely(self, name: str, value: str | Secret) -> Flow[None]:
         """Store a secret in this manager's service. An empty value deletes the secret."""
-        call = read_set(self._service, name, value, "enterprise", False)
+        call = read_set_args(self._service, name, value, "enterprise", False)
         if self._has_legacy_fallback:
             from . import legacy
 
@@ -203,7 +203,7 @@ class HybridConfigBase(ServiceBoundBase):
     def _fall_back_to_project(self, name: str, flow: Flow[str], find: Callable[[str], Flow[str]]) -> Flow[str]:
         from . import in_project
 
-        project_service = yield from in_project.find_own_service(self._secrets.operations, self._ref(name))
+        project_service = yield from in_project.find_shadowing_service(self._secrets.operations, self._ref(name))
         if project_service is not None:
             return (yield from find(project_service))
         try:

@@ -34,7 +34,7 @@ class DatabaseCredentials(NamedTuple):
     def values(self) -> dict[str, Secret]:
         """The values to store, by the entries' names."""
         values = [self.password if field == "password" else Secret(getattr(self, field)) for field in FIELDS]
-        return dict(zip(standard_names.DATABASE, values, strict=True))
+        return dict(zip(standard_names.DATABASE_ENTRIES, values, strict=True))
 
     def url_without_password(self) -> str:
         """`url` without the password.
@@ -169,13 +169,13 @@ def load(
 
 def _list_candidate_names(service: str) -> Sequence[str]:
     """The possible names of the five in a service."""
-    migrated = () if service == standard_names.SERVICE else standard_names.MIGRATED_DATABASE
-    return (*standard_names.DATABASE, *migrated)
+    migrated = () if service == standard_names.SERVICE else standard_names.MIGRATED_DATABASE_ENTRIES
+    return (*standard_names.DATABASE_ENTRIES, *migrated)
 
 
 def _find_names_in_use(operations: Operations, service: str, found: Container[str]) -> Flow[dict[str, str]]:
-    """The names that the entries of `DATABASE` have: where both are there, the one that was written later."""
-    pairs = dict(zip(standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True))
+    """The names that the entries of `DATABASE_ENTRIES` have: where both are there, the one that was written later."""
+    pairs = dict(zip(standard_names.DATABASE_ENTRIES, standard_names.MIGRATED_DATABASE_ENTRIES, strict=True))
     names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
     duplicated = {other: name for name, other in pairs.items() if name in found and other in found}
     if duplicated:
@@ -206,12 +206,14 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
         with suppress(StoreError):  # the variables may have them
             in_use = yield from _find_names_in_use(operations, service, bulk_read)
     flows = {}
-    for field, *names in zip(FIELDS, standard_names.DATABASE, standard_names.MIGRATED_DATABASE, strict=True):
+    for field, *names in zip(
+        FIELDS, standard_names.DATABASE_ENTRIES, standard_names.MIGRATED_DATABASE_ENTRIES, strict=True
+    ):
         order = names[::-1] if in_use.get(names[0]) == names[1] else names
-        flows[field] = _find(operations, service, order, services, bulk_read)
+        flows[field] = _find_field(operations, service, order, services, bulk_read)
     values = yield from collect_all(flows)
     password = values.pop("password")
-    named = dict(zip(FIELDS, standard_names.DATABASE, strict=True))
+    named = dict(zip(FIELDS, standard_names.DATABASE_ENTRIES, strict=True))
     texts = {field: operations.text(Ref(service, named[field]), value) for field, value in values.items()}
     try:
         return DatabaseCredentials(**texts, password=password).url()
@@ -223,7 +225,7 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
         password.wipe()
 
 
-def _find(
+def _find_field(
     operations: Operations, service: str, names: Sequence[str], services: Collection[str], read: BulkRead
 ) -> Flow[Secret]:
     """The value under the first of two names, else under the one that a migration gives it in a project's service."""

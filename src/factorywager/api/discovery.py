@@ -17,9 +17,9 @@ from ..project.location import get_current_directory, may_have_project
 if TYPE_CHECKING:
     from ..project.project import Project
 
-_PACKAGE: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
-_PYTHON: Final = os.path.dirname(os.__file__) + os.sep
-_INSTALLED: Final = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
+_PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep
+_SITE_PACKAGES_DIRS: Final = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
 
 
 def list_program_files() -> Sequence[str]:
@@ -38,7 +38,9 @@ def list_program_files() -> Sequence[str]:
 
 
 def _is_program_file(file: str) -> bool:
-    return not file.startswith(("<", _PACKAGE, _PYTHON)) and not any(each in file for each in _INSTALLED)
+    return not file.startswith(("<", _PACKAGE_DIR, _STDLIB_DIR)) and not any(
+        each in file for each in _SITE_PACKAGES_DIRS
+    )
 
 
 def list_search_folders(files: Sequence[str]) -> Iterator[str]:

@@ -149,7 +149,7 @@ class SetManySignature(Protocol[T_co]):
     def __call__(self, *, values: Mapping[str, Text]) -> T_co: ...
 
 
-class Allowed(TypedDict, total=False):
+class SyncPermissions(TypedDict, total=False):
     """Permissions for changes that are not made by default; docs/guides/sync.md explains when they are needed.
 
     Attributes:

@@ -86,7 +86,7 @@ def find_in_store_or_env(
         raise failure
     raise operations.error(
         NotFoundError,
-        f"not found in {' or '.join(each.place for each in tried)}",
+        f"not found in {' or '.join(each.name for each in tried)}",
         ref,
         hint=f"run `fw set {format_ref_arguments(ref)}` to store it, or set {variables[0]}",
     )

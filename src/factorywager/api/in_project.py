@@ -33,7 +33,7 @@ def get(operations: Operations, name: str) -> Flow[str | None]:
     return None
 
 
-def find_own_service(operations: Operations, shared: Ref) -> Flow[str | None]:
+def find_shadowing_service(operations: Operations, shared: Ref) -> Flow[str | None]:
     """Return the project's service if both it and the shared service have the secret, else ``None``.
 
     The shared secret may belong to another project.

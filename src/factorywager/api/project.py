@@ -17,7 +17,7 @@ from ..model.reference import is_reference
 from ..model.settings import Settings, is_behind_broker, may_prompt
 from ..operations import Operations, make_unlocker
 from ..project.delivery import check_declared, list_deliverable, select_deliverable
-from ..project.inheritance import record_values
+from ..project.inheritance import build_record_variables
 from ..project.manifest.conversion import get_required_newline
 from ..project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ..project.resolver import Resolver
@@ -84,7 +84,7 @@ class ProjectCall:
         self._timeout = options.get("timeout", DEFAULT_TIMEOUT)
         self._mint = options.get("mint", False)
 
-    def resolver(self) -> Flow[Resolver]:
+    def open_resolver(self) -> Flow[Resolver]:
         """
         Raises:
             NotFoundError: there is no project.
@@ -139,7 +139,7 @@ class ProjectCall:
         if self._secrets is None:
             resolver.operations.close()
 
-    def outcomes(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
+    def resolve_outcomes(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, ValueOutcome]]:
         """The outcomes of these declarations and settings."""
         settings = yield from resolver.read_settings(names, callers_first=True)
         declared = [name for name in names if name not in settings]
@@ -159,23 +159,23 @@ class ProjectValues(NamedTuple):
     """Resolved values by variable name, and the names of those that are secrets."""
 
     values: dict[str, str]
-    secret: frozenset[str]
+    secret_names: frozenset[str]
 
 
 def resolve_all(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[dict[str, str]]:
     """The values of several declarations, or of all that a command would be given."""
-    return (yield from find(names, options)).values
+    return (yield from resolve_values(names, options)).values
 
 
-def find(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[ProjectValues]:
+def resolve_values(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[ProjectValues]:
     """The values that `resolve_all` returns, and which of them are secrets."""
     call = ProjectCall(options)
     if isinstance(names, str):
         raise ArgumentTypeError("Expected 'names' to be a list or other iterable of strings")
-    resolver = yield from call.resolver()
+    resolver = yield from call.open_resolver()
     try:
         wanted = select_allowed_names(resolver, names)
-        outcomes = yield from call.outcomes(resolver, wanted)
+        outcomes = yield from call.resolve_outcomes(resolver, wanted)
         try:
             if names is None:  # nobody has asked for a setting that has no usable value
                 for name in [name for name in resolver.list_settings() if outcomes[name].value is None]:
@@ -194,7 +194,7 @@ def find(names: Sequence[str] | None, options: ProjectLookupOptions) -> Flow[Pro
 def read_declared_secrets(options: ProjectLookupOptions) -> Flow[dict[str, str]]:
     """The values of all declared secrets, as far as there are any; others only from the environment."""
     call = ProjectCall(options, bypass_broker=True)  # they are to be redacted
-    resolver = yield from call.resolver()
+    resolver = yield from call.open_resolver()
     try:
         declared = resolver.manifest.declarations
         names = [name for name in list_deliverable(resolver.manifest, "get") if declared[name].secret]
@@ -242,7 +242,7 @@ def load(override: bool, environment: MutableMapping[str, str], options: Project
     """
     call = ProjectCall(options)
     try:
-        resolver = yield from call.resolver()
+        resolver = yield from call.open_resolver()
     except NotFoundError:
         return False  # as `load_dotenv` without a file: in production, say, the variables are set in a different way
     try:
@@ -252,7 +252,7 @@ def load(override: bool, environment: MutableMapping[str, str], options: Project
             from ..project.dotenv.loading import begin_delivery, load_variables
 
             delivery = begin_delivery(resolver, caller_environment, override=override)
-        governed = resolver.dotenv.by_name if delivery is not None else ()
+        governed = resolver.dotenv.layout_by_variable if delivery is not None else ()
         already_set = (
             {}
             if override
@@ -276,7 +276,9 @@ def load(override: bool, environment: MutableMapping[str, str], options: Project
                 )
             for name, each in files.items():
                 variables |= _write_file(name, each)
-            record = record_values(variables, resolver, resolver.list_settings(), delivery.modes if delivery else ())
+            record = build_record_variables(
+                variables, resolver, resolver.list_settings(), delivery.modes if delivery else ()
+            )
             replaced = resolver.inheritance.list_replaced(resolver)
             restored = {name: caller_environment[name] for name in replaced if name in caller_environment}
             for name in {*replaced, *(delivery.unset if delivery else ())} - variables.keys():
@@ -295,7 +297,7 @@ def find_resolver(path: str) -> Flow[Resolver | None]:
     """A closed resolver of a dotenv file's project, which tells what its variables are; ``None`` outside a project."""
     call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
     try:
-        resolver = yield from call.resolver()
+        resolver = yield from call.open_resolver()
     except NotFoundError:
         return None
     call.close(resolver)
@@ -311,7 +313,7 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
     """
     call = ProjectCall({"directory": os.path.dirname(os.path.abspath(path))})
     try:
-        resolver = yield from call.resolver()
+        resolver = yield from call.open_resolver()
     except NotFoundError:
         return {}
     try:
@@ -320,7 +322,7 @@ def read_imported(path: str, commented: Sequence[str] = ()) -> Flow[dict[str, st
         if resolver.dotenv.layouts:
             return (yield from begin_delivery(resolver, resolver.environment, override=True).read_file(path))
         declared = resolver.manifest.declarations
-        names = [name for name in commented if name in declared and declared[name].reaches("get")]
+        names = [name for name in commented if name in declared and declared[name].allows_delivery("get")]
         outcomes = yield from resolver.resolve_for_program(names)
         resolver.require(outcomes)
         return reveal_and_wipe(outcomes)

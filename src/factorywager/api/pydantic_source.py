@@ -60,17 +60,17 @@ class ProjectSource(PydanticBaseSettingsSource):
 
     def _values(self) -> Flow[dict[str, Any]]:
         call = project.ProjectCall(self._options)
-        resolver = yield from call.resolver()
+        resolver = yield from call.open_resolver()
         try:
             environment = _ProjectEnvSource(self.settings_cls)
-            variables = environment.variables([*resolver.manifest.declarations, *resolver.list_settings()])
-            outcomes = yield from call.outcomes(resolver, project.select_allowed_names(resolver, [*variables]))
+            variables = environment.match_declarations([*resolver.manifest.declarations, *resolver.list_settings()])
+            outcomes = yield from call.resolve_outcomes(resolver, project.select_allowed_names(resolver, [*variables]))
             try:
                 resolver.require({name: each for name, each in outcomes.items() if each.status not in _MISSING})
                 found = {
                     variables[name]: _ResolvedText.of(each) for name, each in outcomes.items() if each.value is not None
                 }
-                return environment.fields(found)
+                return environment.build_field_values(found)
             finally:
                 wipe_outcomes(outcomes)
         finally:
@@ -80,7 +80,7 @@ class ProjectSource(PydanticBaseSettingsSource):
 class _ProjectEnvSource(EnvSettingsSource):
     """An `EnvSettingsSource` that reads a project's values instead of the environment."""
 
-    def variables(self, declared: Iterable[str]) -> dict[str, str]:
+    def match_declarations(self, declared: Iterable[str]) -> dict[str, str]:
         """The declarations for the class, and the variable that each stands for, as the class writes it."""
         fields = self.settings_cls.model_fields.items()
         field_variables = {variable for name, info in fields for _, variable, _ in self._extract_field_info(info, name)}
@@ -93,7 +93,7 @@ class _ProjectEnvSource(EnvSettingsSource):
                 found[name] = folded[head] + name[len(head) :].lower()
         return {name: variable for name, variable in found.items() if name == variable or variable not in found}
 
-    def fields(self, texts: Mapping[str, _ResolvedText]) -> dict[str, Any]:
+    def build_field_values(self, texts: Mapping[str, _ResolvedText]) -> dict[str, Any]:
         """The values of the fields, from those of the variables."""
         self.env_vars = {name: text for name, text in texts.items() if text or not self.env_ignore_empty}
         filled: dict[str, Any] = self._unwrap(self())

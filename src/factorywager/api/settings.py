@@ -84,11 +84,11 @@ class SettingsField(NamedTuple):
 def _load_model(model: type[T], where: project.ProjectLookupOptions) -> Flow[T]:
     list_fields(model, ())  # first: whether it has any does not depend on the project
     call = project.ProjectCall(where)
-    resolver: Resolver = yield from call.resolver()
+    resolver: Resolver = yield from call.open_resolver()
     try:
         fields = list_fields(model, {*resolver.manifest.declarations, *resolver.list_settings()})
         names = project.select_allowed_names(resolver, [field.variable for field in fields])
-        outcomes = yield from call.outcomes(resolver, names)
+        outcomes = yield from call.resolve_outcomes(resolver, names)
         try:
             resolver.require(outcomes)
             return _instantiate(model, fields, outcomes)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from typing import Unpack
 
     from ..addons.sync.library import ServiceSync
-    from .forms import Allowed
+    from .forms import SyncPermissions
 
 
 class SyncBase(ServiceBoundBase):
@@ -54,7 +54,7 @@ class SyncBase(ServiceBoundBase):
             raise ArgumentValueError("cannot sync a service with itself", hint="specify a different store or service")
 
     @verb
-    def plan(self, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
+    def plan(self, **allowed: Unpack[SyncPermissions]) -> Flow[SyncPlan]:
         """Return the changes that `apply` would make. Only values that changed since the last sync are read.
 
         Args:
@@ -66,7 +66,7 @@ class SyncBase(ServiceBoundBase):
         return self._open().plan(allowed)
 
     @verb
-    def apply(self, *, seal: str | None = None, **allowed: Unpack[Allowed]) -> Flow[SyncPlan]:
+    def apply(self, *, seal: str | None = None, **allowed: Unpack[SyncPermissions]) -> Flow[SyncPlan]:
         """Sync the two stores. Secrets with a conflict are left unchanged on both sides.
 
         Args:

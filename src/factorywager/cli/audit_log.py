@@ -9,7 +9,7 @@ from ..middleware.audit.reading import LogReader
 from ..middleware.audit.reading import iter_events as events_of
 from ..middleware.audit.switching import get_log_directory, read_seed
 from ..middleware.audit.verifying import describe_anchor_location
-from ..middleware.audit.writing import STORE, read_log_state
+from ..middleware.audit.writing import ERROR_STORE_NAME, read_log_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -43,7 +43,7 @@ def find_log(session: Session) -> OpenedLog:
     path = get_log_directory()
     state = read_log_state(path)
     if state is None:
-        raise NotFoundError("no audit log found", hint="run `fw audit on` to start one", store=STORE)
+        raise NotFoundError("no audit log found", hint="run `fw audit on` to start one", store=ERROR_STORE_NAME)
     named = session.options.store
     return OpenedLog(path, state, session.operations if named else session.open_store(state.store))
 
@@ -60,13 +60,13 @@ def find_log_and_seed(session: Session) -> tuple[OpenedLog, bytes]:
 def read_events(session: Session) -> Iterator[tuple[AuditEvent, bool]]:
     """The events of the user's log, in order, and whether each record is as it was written."""
     log, seed = find_log_and_seed(session)
-    return events_of(log.state.log, LogReader(log.directory, seed).since(0))
+    return events_of(log.state.log_id, LogReader(log.directory, seed).iter_from(0))
 
 
 def read_latest_events(session: Session, since: float | None = None) -> Iterator[tuple[AuditEvent, bool]]:
     """The same events, the latest first; only those from ``since`` on, in seconds since 1970."""
     log, seed = find_log_and_seed(session)
-    return events_of(log.state.log, LogReader(log.directory, seed).latest(since or 0))
+    return events_of(log.state.log_id, LogReader(log.directory, seed).iter_newest_first(since or 0))
 
 
 def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tuple[AuditEvent, bool]]:
@@ -82,7 +82,7 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
         state = read_log_state(log.directory)
         if state is not None and state.step.number > number:
             new = reader.read_tail(number)
-            yield from events_of(log.state.log, new)
+            yield from events_of(log.state.log_id, new)
             number = max([number, *(entry.record.number + 1 for entry in new)])
         pause()
 

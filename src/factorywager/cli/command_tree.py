@@ -139,7 +139,7 @@ DESCRIPTIONS: Final = {
 VISIBLE: Final = tuple(name for name in DESCRIPTIONS if name.partition(" ")[0] in TOP_LEVEL)
 
 
-def list_members(group: str) -> list[str]:
+def list_subcommands(group: str) -> list[str]:
     """Return the display names of the commands and groups directly below a group."""
     return [name for name in DESCRIPTIONS if name.rpartition(" ")[0] == group]
 

@@ -26,7 +26,7 @@ def confirm_disk(session: Session, names: str, reason: PlatformError, *, is_allo
     if is_allowed or setting:
         return
     advice = f"--allow-disk, or set {ALLOW_DISK.variable}=1"
-    if setting is False or not session.at_terminal:
+    if setting is False or not session.can_prompt_at_terminal:
         hint = f"to allow a private temporary file on disk, add {advice}"
         raise PlatformError(
             f"{names}: {reason.message}", hint=f"{hint}; or: {reason.hint}" if reason.hint else hint

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, NotRequired, TypedDict
 
-from .schemas import DryRun, Moment, Schema
+from .schemas import DryRun, Schema, Timestamp
 
-Writer = Literal["python-keyring", "keytar", "go-keyring", "keyring-rs"]
+KeyringLibrary = Literal["python-keyring", "keytar", "go-keyring", "keyring-rs"]
 
 
-class Stored(TypedDict):
+class StoreResult(TypedDict):
     """One entry that was stored."""
 
     service: str
@@ -22,11 +22,11 @@ class Stored(TypedDict):
 
 class Version(TypedDict):
     version: int
-    written: Moment | None
+    written: Timestamp | None
     current: bool
 
 
-class Restored(TypedDict):
+class RestoreResult(TypedDict):
     service: str
     name: str
     store: str

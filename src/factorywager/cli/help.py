@@ -14,9 +14,9 @@ from .command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, format_e
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
 from .reader import CommandLine
-from .registry import GROUPED, GROUPS, NAMES, SPELLINGS, get_display_name, load
+from .registry import DISPLAY_NAMES, GROUPS, NAMES, SPELLINGS, get_display_name, load
 
-_COLUMNS: Final = "   "  # separates two columns in a command's docstring
+_COLUMN_SEPARATOR: Final = "   "  # separates two columns in a command's docstring
 
 _ABOUT: Final = """\
 FactoryWager (fw) keeps your development secrets in the system keyring or an encrypted vault instead of .env files.
@@ -30,7 +30,7 @@ _FIRST_STEPS: Final = {
     "a .env file": {"import": "move the secrets out of .env"} | _RUN,
 }
 
-_MORE: Final = f"Also: {', '.join(UTILITIES)}. Run `fw help COMMAND` for details."
+_FOOTER: Final = f"Also: {', '.join(UTILITIES)}. Run `fw help COMMAND` for details."
 
 
 def handle_non_command(line: CommandLine) -> int:
@@ -43,7 +43,7 @@ def handle_non_command(line: CommandLine) -> int:
     if line.command == "help":
         return _help([word for word in line.arguments if not word.startswith("-")], line.arguments)
     if not line.arguments and (not line.command or line.command in GROUPS):
-        write_stderr(adapt_program_name(format_members(line.command) if line.command else format_overview()), end="")
+        write_stderr(adapt_program_name(format_group_help(line.command) if line.command else format_overview()), end="")
         return ArgumentValueError.exit_status
     if not line.command:
         raise ArgumentValueError("missing command", hint="run `fw help` to list the commands")
@@ -57,7 +57,7 @@ def _help(words: Sequence[str], options: Sequence[str]) -> int:
         return print_command_help(name, full=True)
     if name and name not in GROUPS:
         raise make_unknown_command_error(name, in_help=True)
-    text = format_members(name) if name else format_all_commands() if "--all" in options else format_overview()
+    text = format_group_help(name) if name else format_all_commands() if "--all" in options else format_overview()
     write(adapt_program_name(text).encode())
     return 0
 
@@ -71,23 +71,23 @@ def format_overview() -> str:
         title, first = "In this project", _FIRST_STEPS["a project"]
     elif os.path.lexists(".env"):
         title = "Get started with the .env file in this directory"
-    steps = _format_group(title, {f"fw {words}": summary for words, summary in first.items()})
+    steps = _format_section(title, {f"fw {words}": summary for words, summary in first.items()})
     sections = [_format_commands(heading, names) for heading, names in SECTIONS.items()]
-    return "\n".join([reflow(_ABOUT), *sections, reflow(_MORE), steps])
+    return "\n".join([reflow(_ABOUT), *sections, reflow(_FOOTER), steps])
 
 
 def format_all_commands() -> str:
     """Return the top-level commands, and the subcommands of each group."""
     sections = [_format_commands(heading, names) for heading, names in SECTIONS.items()]
     groups = [_format_subcommands(name) for name in TOP_LEVEL if name in GROUPS]
-    return "\n".join(["usage: fw COMMAND [OPTIONS]\n", *sections, *groups, reflow(_MORE)])
+    return "\n".join(["usage: fw COMMAND [OPTIONS]\n", *sections, *groups, reflow(_FOOTER)])
 
 
-def format_members(group: str) -> str:
+def format_group_help(group: str) -> str:
     """Return a group's help. A hidden group, such as ``vault``, gets that of the group which has its commands now."""
     if group not in DESCRIPTIONS:
         member = next(name for name in NAMES if name.startswith(f"{group} "))
-        group = GROUPED.get(member, "store sync").rpartition(" ")[0]
+        group = DISPLAY_NAMES.get(member, "store sync").rpartition(" ")[0]
     usage = "\n".join(wrap_lines(f"usage: fw {group} COMMAND [OPTIONS]", terminal_width(), 8))
     more = reflow(f"Run `fw help {group} COMMAND` for details.")
     return "\n".join([f"{usage}\n", _format_subcommands(group), more])
@@ -100,10 +100,10 @@ def _format_subcommands(group: str) -> str:
 
 
 def _format_commands(title: str, names: Sequence[str]) -> str:
-    return _format_group(title, {name: DESCRIPTIONS[name].summary for name in names})
+    return _format_section(title, {name: DESCRIPTIONS[name].summary for name in names})
 
 
-def _format_group(title: str, rows: Mapping[str, str]) -> str:
+def _format_section(title: str, rows: Mapping[str, str]) -> str:
     """Rows in two columns below their title, or each summary below its name if the terminal is too narrow."""
     name_width = max(10, *map(len, rows))
     fits_beside = (
@@ -124,11 +124,11 @@ def reflow(text: str) -> str:
 
 
 def _reflow_paragraph(text: str) -> str:
-    if _COLUMNS not in text:
+    if _COLUMN_SEPARATOR not in text:
         return "\n".join(wrap_lines(text.replace("\n", " "), terminal_width()))
     lines: list[str] = []
     for line in text.splitlines():
-        right = line.partition(_COLUMNS)[2].lstrip()
+        right = line.partition(_COLUMN_SEPARATOR)[2].lstrip()
         second = len(line) - len(right)
         lines += wrap_lines(line, terminal_width(), second if second < terminal_width() // 2 else 4)
     return "\n".join(lines)

@@ -31,7 +31,7 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
 
     Args:
         words: arguments to insert before ``sys.argv[1:]``; see ``helpers.py``.
-        run: called instead of `run_line`.
+        run: called instead of `run_command_line`.
 
     Collecting garbage during imports would take a tenth of a command's time, and finalizing the interpreter a quarter
     (measured with CPython 3.11).  The session is closed by then; the kernel frees the rest.
@@ -48,7 +48,7 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
         sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")  # type: ignore[union-attr]
     _fill_standard_descriptors()
     os._exit(
-        _run_and_report([*words, *sys.argv[1:]], ends_process=True, run=run or run_line)
+        _run_and_report([*words, *sys.argv[1:]], ends_process=True, run=run or run_command_line)
     )  # nothing of ours is buffered: see `output`
 
 
@@ -71,7 +71,7 @@ def _fill_standard_descriptors() -> None:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run one command line and return its exit status; never raises, never exits."""
-    return _run_and_report(sys.argv[1:] if argv is None else argv, ends_process=False, run=run_line)
+    return _run_and_report(sys.argv[1:] if argv is None else argv, ends_process=False, run=run_command_line)
 
 
 def _run_and_report(argv: Sequence[str], *, ends_process: bool, run: CommandRunner) -> int:
@@ -92,13 +92,13 @@ def _run_and_report(argv: Sequence[str], *, ends_process: bool, run: CommandRunn
         return error.exit_status
     except Exception as error:  # noqa: BLE001 - a bug is reported like an error, without a traceback's values
         if isinstance(error, FileNotFoundError) and _is_cwd_deleted():
-            output.failure("the current directory no longer exists", "change to another directory")
+            output.write_error_text("the current directory no longer exists", "change to another directory")
             return NotFoundError.exit_status
         _report_bug(error, output)
         return EXIT_BUG
 
 
-def run_line(
+def run_command_line(
     argv: Sequence[str], output: Output, ends_process: bool, make_session: Callable[..., Session] | None = None
 ) -> int:
     """Run one command line, and return its exit status; raises what stops it.
@@ -113,7 +113,7 @@ def run_line(
         complete()
     from .output import set_color_mode
     from .reader import HelpRequested, parse_options, split_command_line
-    from .registry import FORMER, SPELLINGS, get_display_name, load
+    from .registry import FORMER, SPELLINGS, format_replacement, load
 
     line = split_command_line(argv)
     if line.command not in SPELLINGS:
@@ -130,13 +130,12 @@ def run_line(
     output.quiet, output.as_json = options.quiet, options.json
     set_color_mode(options.color)
     if line.command in FORMER:
-        replacement, _, flags = FORMER[line.command].partition(" ")
-        output.warning(f"`{program}` is deprecated; use `fw {get_display_name(replacement)} {flags}`")
+        output.warning(f"`{program}` is deprecated; use `fw {format_replacement(line.command)}`")
     for text in options.deprecation_warnings:
         output.warning(text)
 
     from ..errors import FactoryWagerError
-    from ..model.settings import FORWARDED, is_behind_broker
+    from ..model.settings import FORWARDED_STORE, is_behind_broker
     from .command_session import CommandSession
     from .results import print_result
 
@@ -147,15 +146,15 @@ def run_line(
         check_command_allowed(name, options, line.typed)
 
     if "WSL_DISTRO_NAME" in os.environ:  # `is_wsl`, without its import
-        from ..project.location import enter_stored_spelling
+        from ..project.location import normalize_cwd_case
 
-        enter_stored_spelling()
+        normalize_cwd_case()
     session = (make_session or CommandSession)(name, options, output, ends_process=ends_process)
-    if session.settings.store == FORWARDED:
+    if session.settings.store == FORWARDED_STORE:
         from .command_guards import reject_writing_command
 
         reject_writing_command(name)
-    with output.showing_warnings(mark=not session.dry_run):
+    with output.showing_warnings(mark_seen=not session.dry_run):
         try:
             session.check_profile()
             if name != line.typed and name.startswith("vault "):
@@ -202,7 +201,7 @@ def _report_bug(error: Exception, output: Output) -> None:
         for entry in format_tb(error.__traceback__):
             for row in entry.splitlines():
                 output.note(row)
-    output.failure(
+    output.write_error_text(
         f"internal error ({type(error).__name__}); this is a bug in FactoryWager",
         "run the command again with FACTORYWAGER_DEBUG=1 and include the output in a bug report",
     )

@@ -9,7 +9,7 @@ from typing import Final
 from ..errors import ArgumentValueError
 from ..model.suggestions import suggest_name
 from .command_tree import TOP_LEVEL, VISIBLE
-from .registry import ALIASES, GROUPED, GROUPS, SPELLINGS, get_display_name
+from .registry import ALIASES, DISPLAY_NAMES, GROUPS, SPELLINGS, get_display_name
 
 # What these commands are called in pass, gopass, chamber, fnox, dotenvx and the shell. Some of the words resemble a
 # command that does the opposite, such as `unset` and `set`.
@@ -77,7 +77,7 @@ def _suggest_command(word: str) -> str | None:
         return _SYNONYMS[word]
     # `backup` for `store backup`; top-level commands come first, so `lsit` becomes `list` and not `team list`
     subcommands = {name.rpartition(" ")[2]: name for name in reversed(VISIBLE) if " " in name}
-    subcommands |= {"vault": "store"} | {name: grouped for name, grouped in GROUPED.items() if " " not in name}
+    subcommands |= {"vault": "store"} | {name: grouped for name, grouped in DISPLAY_NAMES.items() if " " not in name}
     if word in subcommands and word not in TOP_LEVEL:
         return subcommands[word]
     return _find_typo(word, [*TOP_LEVEL, "help"]) or subcommands.get(_find_typo(word, list(subcommands)) or "")

@@ -17,7 +17,7 @@ from typing import Any, ClassVar, Final, TypeVar, dataclass_transform, overload
 
 from ..errors import ArgumentValueError
 from ..flow.request import DEFAULT_TIMEOUT
-from ..stores.provider import NAMES as STORES
+from ..stores.provider import BUILT_IN_NAMES as STORES
 
 T = TypeVar("T")
 S = TypeVar("S", bound=str)
@@ -195,7 +195,7 @@ class BaseOptions:
         self._given = frozenset(values)
 
     @classmethod
-    def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
+    def preprocess_args(cls, words: Sequence[str]) -> Sequence[str]:
         """Return the words to read. A command that accepts another program's options moves them behind ``--``."""
         return words
 
@@ -203,17 +203,17 @@ class BaseOptions:
         """Return the command that this one is a form of. Guards and the audit log then treat the two alike."""
         return None
 
-    def reject_other_options(self, label: str, *, besides: Sequence[str] = ()) -> None:
+    def reject_other_options(self, label: str, *, allowed: Sequence[str] = ()) -> None:
         """Reject all options but ``label`` and the common ones: nothing that was given is ignored.
 
         Args:
-            besides: the names of fields that are also allowed.
+            allowed: the names of fields that are also allowed.
 
         Raises:
             ArgumentValueError: another option was given.
         """
         shared = {field.name for field in CommonOptions.FIELDS}
-        others = [field.label for field in self.FIELDS if field.name in self._given - shared - set(besides)]
+        others = [field.label for field in self.FIELDS if field.name in self._given - shared - set(allowed)]
         for other in others:
             if other != label:
                 raise ArgumentValueError(f"{label} cannot be used with {other}")
@@ -343,7 +343,7 @@ class ClipboardOptions(CommonOptions):
     )
 
     @property
-    def copies(self) -> bool:
+    def uses_clipboard(self) -> bool:
         """Whether the value goes to the clipboard."""
         return self.copy or self.clear is not None
 
@@ -353,7 +353,7 @@ class DryRunOptions(CommonOptions):
 
     dry_run: bool = flag("--dry-run", help="show what would happen without changing anything")
 
-    def tense(self, past: str, present: str) -> str:
+    def past_or_would(self, past: str, present: str) -> str:
         """Return the verb for a result message: ``stored``, or ``would store`` in a dry run."""
         return f"would {present}" if self.dry_run else past
 

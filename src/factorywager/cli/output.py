@@ -105,9 +105,9 @@ def _write_some(remaining: memoryview) -> int:
 
 def make_write_error(error: OSError) -> StoreError:
     """The error for a failed write to stdout."""
-    from ..system.files.descriptor import PLAIN
+    from ..system.files.descriptor import DEFAULT_FILE_ERRORS
 
-    return PLAIN.translate(error, "standard output", "write to")
+    return DEFAULT_FILE_ERRORS.translate(error, "standard output", "write to")
 
 
 class Output:
@@ -130,28 +130,28 @@ class Output:
         """Write data to stdout. All data passes through here; see the module-level `write`."""
         write(data)
 
-    def value(self, secret: memoryview, *, newline: bool = True) -> None:
+    def write_secret(self, secret: memoryview, *, newline: bool = True) -> None:
         """Write a secret's bytes, straight from locked memory."""
         self.write(secret)
         if newline:
             self.write(b"\n")
 
-    def stream(self, text: str) -> None:
+    def write_live_line(self, text: str) -> None:
         """Print a line of data immediately. With ``--json``, print nothing: the document contains it."""
         if not self.as_json:
-            self.line(text)
+            self.write_line(text)
 
-    def line(self, text: str) -> None:
+    def write_line(self, text: str) -> None:
         """Print one line of data, unchanged."""
         self.write(text.encode("utf-8", "backslashreplace") + b"\n")
 
-    def json(self, document: Any) -> None:
+    def write_json(self, document: Any) -> None:
         """Print a JSON document, in ASCII only, so that it is safe on a terminal too."""
         from json import dumps
 
         self.write(dumps(document, indent=2).encode() + b"\n")
 
-    def table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], droppable: Sequence[str] = ()) -> None:
+    def write_table(self, headers: Sequence[str], rows: Sequence[Sequence[str]], droppable: Sequence[str] = ()) -> None:
         """Columns under their heads; cells are escaped with `escape_text`, and fit the terminal if stdout is one.
 
         Args:
@@ -162,7 +162,7 @@ class Output:
 
         for number, lines in enumerate(layout_table(cells, terminal_width() if os.isatty(STDOUT) else None, droppable)):
             for line in lines:
-                self.line(colorize(line, BOLD) if number == 0 else line)
+                self.write_line(colorize(line, BOLD) if number == 0 else line)
 
     # --- for people ---------------------------------------------------------------------------
 
@@ -177,14 +177,14 @@ class Output:
             write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(rewrite_as_options(text)))))
 
     @contextmanager
-    def showing_warnings(self, *, mark: bool, fallback: str | None = None) -> Iterator[None]:
+    def showing_warnings(self, *, mark_seen: bool, fallback_notice: str | None = None) -> Iterator[None]:
         """Print our own warnings as lines; leave others to Python.
 
         The notice that the vault serves appears once for each user, and never beside a document.
 
         Args:
-            mark: whether this run may mark that notice as seen.
-            fallback: a different text for that notice; if it is empty, none appears.
+            mark_seen: whether this run may mark that notice as seen.
+            fallback_notice: a different text for that notice; if it is empty, none appears.
         """
         show = warnings.showwarning
 
@@ -193,11 +193,11 @@ class Output:
                 show(message, category, *location)
                 return
             if issubclass(category, FallbackWarning):
-                text = str(message) if fallback is None else fallback
-                if not text or self.quiet or self.as_json or not is_new_notice(text, mark=mark):
+                text = str(message) if fallback_notice is None else fallback_notice
+                if not text or self.quiet or self.as_json or not is_new_notice(text, mark_seen=mark_seen):
                     return
-                if fallback is not None:
-                    self.note(fallback)
+                if fallback_notice is not None:
+                    self.note(fallback_notice)
                     return
             self.warning(str(message))
 
@@ -221,9 +221,9 @@ class Output:
         self._progress_width = display_width(line)
 
     def error(self, error: FactoryWagerError) -> None:
-        self.failure(describe_error(error), error.hint)
+        self.write_error_text(describe_error(error), error.hint)
 
-    def failure(self, text: str, hint: str | None) -> None:
+    def write_error_text(self, text: str, hint: str | None) -> None:
         # an error about many things has one of them on a line, indented; any other line break is escaped
         first, *rest = map(escape_text, adapt_program_name(text).split("\n  "))
         write_stderr("\n".join([_format_labeled("error:", RED, first), *(fit_line(f"  {each}", 4) for each in rest)]))
@@ -345,14 +345,14 @@ def adapt_program_name(text: str) -> str:
     return re.sub(r"(?m)(^|`|[:;{|& ] )fw (?=[a-z])", r"\1factorywager ", text)
 
 
-def is_new_notice(text: str, *, mark: bool) -> bool:
+def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     """Whether this user has not seen a notice yet.
 
     A seen notice is recorded as an empty file in the state directory, named by the text's hash.  The text names its
     subject (a store, a directory, a reason), so a change of that is reported again.
 
     Args:
-        mark: whether it counts as seen from now on.  Where no mark can be made, everything is new.
+        mark_seen: whether it counts as seen from now on.  Where no mark can be made, everything is new.
     """
     from zlib import crc32
 
@@ -365,10 +365,10 @@ def is_new_notice(text: str, *, mark: bool) -> bool:
     path = f"{directory}{os.sep}{crc32(text.encode()):08x}"
     if os.path.lexists(path):
         return False
-    if mark:
-        from ..system.files.private import create_private, make_directory
+    if mark_seen:
+        from ..system.files.private import create_private, make_private_directory
 
         with suppress(StoreError, OSError):  # a read-only home: the notice comes again
-            make_directory(directory)
+            make_private_directory(directory)
             create_private(path, b"")
     return True

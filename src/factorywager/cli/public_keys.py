@@ -19,7 +19,7 @@ _NOT_A_PATH: Final = re.compile(r"^\s*$|\n|^age1\w*$|^ssh-(?:ed25519|rsa)(?: |$)
 
 
 def read_public_keys(
-    session: Session, argument: str, label: str, most_rsa_bits: int = MAX_RSA_BITS
+    session: Session, argument: str, label: str, max_rsa_bits: int = MAX_RSA_BITS
 ) -> list[PublicKey | RsaPublicKey | PluginRecipient]:
     """Return the keys, with a warning for each SSH key in a list that age cannot use.
 
@@ -36,4 +36,4 @@ def read_public_keys(
             decode_file_text(read_user_file(argument, _KEY_LIST_FILE, session.start_deadline()).raw),
             describe_path(argument),
         )
-    return read_recipients(text, label, session.output.warning, most_rsa_bits)
+    return read_recipients(text, label, session.output.warning, max_rsa_bits)

@@ -79,7 +79,7 @@ def parse_options(options_class: type[O], words: Sequence[str], program: str, be
         NotFoundError: on Windows, a wildcard matches no file.
         HelpRequested: help was asked for.
     """
-    return _OptionParser(options_class, program, before).read(options_class, options_class.arrange_words(words))
+    return _OptionParser(options_class, program, before).read(options_class, options_class.preprocess_args(words))
 
 
 _DASH_HINT: Final = "; if an argument starts with -, put -- before it"
@@ -110,7 +110,7 @@ class _OptionParser:
             if word == "--":
                 arguments.extend(line)
             elif word.startswith("-") and word != "-":
-                self._option(word, line)
+                self._parse_option(word, line)
             else:
                 arguments.append(word)
                 if any(field.verbatim for field in self._positionals[: len(arguments)]):
@@ -126,7 +126,7 @@ class _OptionParser:
             options.deprecation_warnings = self._deprecation_warnings
         return options
 
-    def _option(self, word: str, line: Iterator[str]) -> None:
+    def _parse_option(self, word: str, line: Iterator[str]) -> None:
         name, has_value, value = word.partition("=")
         if name in HELP:
             raise HelpRequested
@@ -154,7 +154,7 @@ class _OptionParser:
         replacement = self._deprecated[name]
         if replacement in self._by_flag:
             self._deprecation_warnings += (f"{name} is deprecated; use {replacement}",)
-            self._option(replacement + word.removeprefix(name), line)
+            self._parse_option(replacement + word.removeprefix(name), line)
         elif word != name:
             self._fail(f"{name} does not take a value")
         else:
@@ -226,7 +226,7 @@ class _OptionParser:
         longer = (flag for flag in flags if len(name) > 2 and flag.startswith(name))
         if closest := next(longer, None) or suggest_name(name, flags, cutoff=_SIMILARITY_CUTOFF):
             self._fail(f"unknown option; did you mean --{closest}?")
-        if self._is_harmless(word):
+        if self._is_safe_to_echo(word):
             self._fail(f"unknown option: {word}", self._advise_quotes())
         position = f"argument {number}"
         if number > self._before:
@@ -235,7 +235,7 @@ class _OptionParser:
             f"unknown option in {position} (not shown, in case it is a secret)", _DASH_HINT if self._positionals else ""
         )
 
-    def _is_harmless(self, word: str) -> bool:
+    def _is_safe_to_echo(self, word: str) -> bool:
         """Whether the word cannot be a secret: a letter, or lower-case words where the command takes no secret."""
         name = word.lstrip("-")
         letters = name.replace("-", "")

@@ -1,7 +1,7 @@
 """Every command's module and spellings. A command's module is imported only when that command runs.
 
 A command is identified by the name under which it was first released, because the audit log and the JSON schema record
-that name. `GROUPED` has the name that help and docs use instead, and `command_tree.py` has the summaries.
+that name. `DISPLAY_NAMES` has the name that help and docs use instead, and `command_tree.py` has the summaries.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ FORMER: Final = MappingProxyType({"vault history": "history --store vault"})
 NAMES: Final = tuple(name for name in _FOLDER_OF if name not in FORMER)
 
 # The commands that have moved into a group, each with its name there. The released name stays as a hidden alias.
-GROUPED: Final = MappingProxyType(
+DISPLAY_NAMES: Final = MappingProxyType(
     {
         **{name: f"secret {name}" for name in ("edit", "copy", "find", "history", "diff", "restore", "otp")},
         **{name: f"secret {name}" for name in ("purge", "revoke", "adopt", "migrate")},
@@ -94,7 +94,7 @@ ALIASES: Final = MappingProxyType(
 
 # Every accepted spelling, with the command that it runs.
 SPELLINGS: Final = MappingProxyType(
-    {**{name: name for name in _FOLDER_OF}, **{grouped: name for name, grouped in GROUPED.items()}, **ALIASES}
+    {**{name: name for name in _FOLDER_OF}, **{grouped: name for name, grouped in DISPLAY_NAMES.items()}, **ALIASES}
 )
 
 # The words that need a subcommand, such as `store`, `store lease` and `vault`.
@@ -115,4 +115,10 @@ def find_module_name(name: str) -> str:
 
 def get_display_name(name: str) -> str:
     """Return the name that help and messages use for a command."""
-    return GROUPED.get(name, name)
+    return DISPLAY_NAMES.get(name, name)
+
+
+def format_replacement(name: str) -> str:
+    """Return the command line to use instead of a deprecated command."""
+    replacement, _, flags = FORMER[name].partition(" ")
+    return f"{get_display_name(replacement)} {flags}"

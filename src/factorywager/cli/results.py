@@ -37,14 +37,14 @@ class Result(Generic[D]):
         newline: whether a newline follows the value.
         table: what is printed as a table.
         text: lines that are printed as they are, after the table; the command has escaped what it did not write itself.
-        answer: the outcome in a line, for people, on stderr, before the data.
+        summary: the outcome in a line, for people, on stderr, before the data.
         note: for people, on stderr, after the data.
         status: the exit status.
         failure: the error that stopped the command halfway; raised once the data, which shows the progress, is written.
         json: print the document even without ``--json``.
     """
 
-    __slots__ = ("answer", "document", "failure", "json", "newline", "notes", "status", "table", "text", "value")
+    __slots__ = ("document", "failure", "json", "newline", "notes", "status", "summary", "table", "text", "value")
 
     def __init__(
         self,
@@ -54,7 +54,7 @@ class Result(Generic[D]):
         newline: bool = True,
         table: Table | None = None,
         text: str | None = None,
-        answer: str | None = None,
+        summary: str | None = None,
         note: str | Sequence[str] = (),
         status: int = 0,
         failure: BaseException | None = None,
@@ -65,7 +65,7 @@ class Result(Generic[D]):
         self.newline = newline
         self.table = table
         self.text = text
-        self.answer = answer
+        self.summary = summary
         self.notes = (note,) if isinstance(note, str) else note
         self.status = status
         self.failure = failure
@@ -74,20 +74,20 @@ class Result(Generic[D]):
 
 def print_result(result: Result[D], output: Output) -> int:
     """Write a result; returns the exit status."""
-    if result.answer is not None:
-        output.note(result.answer)
+    if result.summary is not None:
+        output.note(result.summary)
     try:
         if output.as_json or result.json:
             if result.document is not None:
-                output.json(result.document())
+                output.write_json(result.document())
         elif result.value is not None:
             with result.value.lease() as view:
-                output.value(view, newline=result.newline)
+                output.write_secret(view, newline=result.newline)
         else:
             if result.table is not None:
-                output.table(*result.table)
+                output.write_table(*result.table)
             if result.text is not None:
-                output.line(result.text)
+                output.write_line(result.text)
     finally:
         if result.value is not None:
             result.value.wipe()

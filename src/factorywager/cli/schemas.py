@@ -30,11 +30,11 @@ class Schema:
     """Keywords of JSON Schema for a field, besides its type: ``Annotated[str, Schema(pattern="^[0-9a-f]{64}$")]``."""
 
     def __init__(self, **words: object) -> None:
-        self.words = words
+        self.keywords = words
 
 
 DryRun = Annotated[bool, Schema(description="true if this was a dry run and nothing was changed")]
-Moment = Annotated[str, Schema(format="date-time")]
+Timestamp = Annotated[str, Schema(format="date-time")]
 
 _SCALARS: Final = {str: "string", int: "integer", float: "number", bool: "boolean", NoneType: "null"}
 
@@ -94,7 +94,7 @@ def _build_schema(kind: Any, *, top: bool = False) -> dict[str, Any]:
     elif is_typeddict(kind):
         schema = _object(kind) if top or _first_command(kind) is None else _reference(kind)
     elif origin is Annotated:
-        schema = {**_build_schema(arguments[0]), **arguments[1].words}
+        schema = {**_build_schema(arguments[0]), **arguments[1].keywords}
     elif origin is NotRequired:
         schema = _build_schema(arguments[0])
     elif origin is Literal:

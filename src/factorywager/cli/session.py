@@ -21,7 +21,7 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
-from ..model.ref import PROTECTION, VAULT, describe_store, escape_text, is_reserved, validate_name
+from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, describe_store, escape_text, is_reserved, validate_name
 from ..model.settings import SERVICE, Settings, is_behind_broker
 from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
 
@@ -61,8 +61,8 @@ _OFFLINE_COMMANDS: Final = (
 )
 
 _KEY_SERVICES: Final = {
-    VAULT: "an encrypted vault",
-    PROTECTION: "your protected secrets",
+    VAULT_KEYS_SERVICE: "an encrypted vault",
+    PROTECTION_SERVICE: "your protected secrets",
 }  # what each service's keys unlock
 
 
@@ -178,9 +178,9 @@ class Session(ABC):
         from ..stores.provider import KeyPrompt
         from ..stores.registry import PROVIDERS
 
-        KeyPrompt.ask = lambda file: self._ask_once(f"Passphrase for {file}")
+        KeyPrompt.ask_passphrase = lambda file: self._ask_once(f"Passphrase for {file}")
         KeyPrompt.connect_plugin = lambda key: self.connect_plugin(key, "the team file's key")
-        KeyPrompt.ask_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
+        KeyPrompt.ask_mfa_code = lambda serial: self.prompts.secret(f"MFA code for {serial}")
         return PROVIDERS.with_factory("vault", self.make_vault)
 
     def make_vault(self, settings: Settings) -> VaultStore:
@@ -211,11 +211,11 @@ class Session(ABC):
     @cached_property
     def operations(self) -> Operations:
         """The selected store, with this command's timeout and prompt settings."""
-        return self.operations_on(self.providers.choice(self.settings))
+        return self.wrap_store(self.providers.select_store(self.settings))
 
     def open_store(self, name: str) -> Operations:
         """Open the named store on a separate connection. The caller must close it."""
-        return self.operations_on(self.providers.choice(self.settings.under(store=name)), name)
+        return self.wrap_store(self.providers.select_store(self.settings.under(store=name)), name)
 
     def switch_store(self, name: str, operations: Operations) -> Session:
         """Return a view of this session that uses the result of `open_store`. The view needs no closing."""
@@ -226,7 +226,7 @@ class Session(ABC):
         other.options.store = name
         return other
 
-    def operations_on(self, store: Store | StoreChoice, name: str | None = None) -> Operations:
+    def wrap_store(self, store: Store | StoreChoice, name: str | None = None) -> Operations:
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
@@ -279,7 +279,7 @@ class Session(ABC):
         """
         if is_behind_broker():  # an agent must not be able to bring up the prompt
             return
-        self.unlocker.announced += refs
+        self.unlocker.expected_refs += refs
         if program is not None or self.unlocker.ask is None:
             self.unlocker.ask = partial(self.unlock_key, program)
 
@@ -315,7 +315,7 @@ class Session(ABC):
         return make_offline_middleware(seconds, is_enabled=self.command in _OFFLINE_COMMANDS)
 
     @property
-    def at_terminal(self) -> bool:
+    def can_prompt_at_terminal(self) -> bool:
         """Whether the user can be prompted: prompts are allowed, and stdin and stderr are terminals."""
         return self.interactive and os.isatty(0) and os.isatty(2)
 
@@ -341,7 +341,7 @@ class Session(ABC):
             return
         protected_data = _KEY_SERVICES.get(ref.service)
         key = f"This may be the only key to {protected_data}. " if protected_data else ""
-        if self.at_terminal:
+        if self.can_prompt_at_terminal:
             if not self.dry_run and not self.prompts.confirm(f"{key}{question}"):
                 raise self.operations.error(CanceledError, "nothing was changed", ref)
         elif key:
@@ -354,7 +354,7 @@ class Session(ABC):
 
     def may_confirm(self, ref: Ref) -> bool:
         """Whether `confirm` would do anything."""
-        return self.at_terminal or ref.service in _KEY_SERVICES
+        return self.can_prompt_at_terminal or ref.service in _KEY_SERVICES
 
     def confirm_replacing(self, values: Mapping[Ref, Secret]) -> None:
         """Ask once, as `confirm` does, if any of these entries has a different value now."""
@@ -456,14 +456,14 @@ class Session(ABC):
         return Deadline(self.options.timeout)
 
     def exec_program(self, program: Program, *, inherits_files: bool = False) -> NoReturn:
-        """Replace this process with ``program``. Raises what `launch.replace` raises.
+        """Replace this process with ``program``. Raises what `launch.replace_process` raises.
 
         Args:
             inherits_files: whether the program needs files that this process has open.
         """
-        from ..system.launch import replace
+        from ..system.launch import replace_process
 
-        replace(program)
+        replace_process(program)
 
     def get_cached(self, factory: Callable[[Session], T]) -> T:
         """Return ``factory(self)``, created once per command.
@@ -490,7 +490,7 @@ class Session(ABC):
             if "providers" in self.__dict__:
                 from ..stores.provider import KeyPrompt
 
-                KeyPrompt.ask = KeyPrompt.ask_code = KeyPrompt.connect_plugin = None
+                KeyPrompt.ask_passphrase = KeyPrompt.ask_mfa_code = KeyPrompt.connect_plugin = None
 
     def _report_changes(self) -> None:
         changed, self.changes.entries = self.changes.entries, {}

@@ -5,5 +5,5 @@ from __future__ import annotations
 from typing import Final
 
 EXIT_FOUND: Final = 20  # a finding: a plaintext copy, a secret left in its file, a pending change
-EXIT_UNSEARCHED: Final = 21  # nothing was found, but something that was asked for could not be searched
+EXIT_SCAN_INCOMPLETE: Final = 21  # nothing was found, but something that was asked for could not be searched
 EXIT_NEEDS_ATTENTION: Final = 22  # something needs a person's decision

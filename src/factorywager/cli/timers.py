@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .session import Session
 
 _NATIVE: Final = ("task-scheduler", "launchd", "systemd", "cron")  # the first that a system has is its own
-_NO_SCHEDULER: Final = "start systemd or install cron, or use `--install-timer cron` to print a crontab line"
+_NO_SCHEDULER_HINT: Final = "start systemd or install cron, or use `--install-timer cron` to print a crontab line"
 
 
 def choose_scheduler(kind: str) -> str:
@@ -32,12 +32,12 @@ def choose_scheduler(kind: str) -> str:
     if kind == AUTO:
         if native is None:
             raise UnavailableError(
-                "no scheduler found: systemd is not running and cron is not installed", hint=_NO_SCHEDULER
+                "no scheduler found: systemd is not running and cron is not installed", hint=_NO_SCHEDULER_HINT
             )
         return native
     # Where systemd is installed but not running, this may be an image that is being built.
     if kind == "systemd" and native != kind and not (sys.platform == "linux" and is_installed("systemctl")):
-        hint = f"run `--install-timer` without a value to use {native}" if native else _NO_SCHEDULER
+        hint = f"run `--install-timer` without a value to use {native}" if native else _NO_SCHEDULER_HINT
         raise UnavailableError("systemd is not available on this system", hint=hint)
     return kind
 
@@ -60,7 +60,7 @@ def install(
         is_replaced = timer.agent_path.exists()  # launchd keeps the definition that it has loaded
         path = timer.install_agent(dry_run=options.dry_run)
         unload = f"`launchctl bootout gui/$(id -u)/{timer.name}`, then " if is_replaced else ""
-        load = _load_agent(shlex.quote(str(path)))
+        load = _format_bootstrap_command(shlex.quote(str(path)))
         step = f"the timer starts at your next login; to start it now, run {unload}{load}"
     elif kind == "task-scheduler" and is_available:
         path = timer.install_task(dry_run=options.dry_run)
@@ -76,7 +76,7 @@ def install(
             else "Nothing was installed."
         )
         return Result(lambda: document(definition), text=definition, note=note)
-    note = f"{options.tense('wrote', 'write').capitalize()} {path} without activating it"
+    note = f"{options.past_or_would('wrote', 'write').capitalize()} {path} without activating it"
     if not is_available:
         note += "; the timer cannot run until systemd is running"
     note += "" if options.dry_run else f"; {step}"
@@ -87,10 +87,10 @@ def _explain_activation(kind: str, name: str) -> str:
     if kind == "cron":
         return "to activate the timer, add this line with `crontab -e`"
     path = f"~/Library/LaunchAgents/{name}.plist"
-    return f"to activate the timer, save this as {path} and run {_load_agent(path)}"
+    return f"to activate the timer, save this as {path} and run {_format_bootstrap_command(path)}"
 
 
-def _load_agent(path: str) -> str:
+def _format_bootstrap_command(path: str) -> str:
     return f"`launchctl bootstrap gui/$(id -u) {path}`"
 
 

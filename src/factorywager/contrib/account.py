@@ -150,7 +150,7 @@ class Account:
             options = CommonOptions(service=self._ref.service, store=None, json=False, no_input=False, quiet=False)
             session = CustomersSession(command, options, output)
             try:
-                with output.showing_warnings(mark=True, fallback=self._no_keyring):
+                with output.showing_warnings(mark_seen=True, fallback_notice=self._no_keyring):
                     yield session
             finally:
                 session.close()
@@ -181,7 +181,7 @@ def _install_excepthook() -> None:
         if line is None or is_debugging():
             before(kind, error, traceback)
         elif line:
-            Output().failure(line, None)
+            Output().write_error_text(line, None)
 
     sys.excepthook = show
 

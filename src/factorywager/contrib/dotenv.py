@@ -21,7 +21,7 @@ from dotenv import find_dotenv, main
 
 from ..errors import FactoryWagerError
 from ..model.reference import is_reference
-from ..model.settings import DELIVERED, HOOK_STATE
+from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
 from ..project.dotenv.layout import MAX_DOTENV_BYTES
 from ..system.files.reading import read_regular_file
 
@@ -54,7 +54,7 @@ class _DotEnv(main.DotEnv):
 
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
-        from ..project.inheritance import record_values
+        from ..project.inheritance import build_record_variables
 
         before, project, replaceable = dict(os.environ), self._resolver, self._replaceable
         settings = () if project is None else project.list_settings()
@@ -80,13 +80,13 @@ class _DotEnv(main.DotEnv):
             if value is not None and (self.override or os.environ.get(name, written[name]) == written[name])
             if name in self._imported or name in settings or value != written[name]
         }
-        os.environ.update({**values, **(record_values(values, project, settings) if values else {})})
+        os.environ.update({**values, **(build_record_variables(values, project, settings) if values else {})})
         return super().set_as_environment_variables()
 
     @cached_property
     def _resolver(self) -> Resolver | None:
         """The project's resolver, unless neither the file nor the environment refers to `fw`."""
-        if not (self._has_references or (self._raw and (DELIVERED in os.environ or HOOK_STATE in os.environ))):
+        if not (self._has_references or (self._raw and (DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ))):
             return None
         from ..api.project import find_resolver
         from ..flow import blocking

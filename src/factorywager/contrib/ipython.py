@@ -63,9 +63,9 @@ class _SecretsMagic:
         if arguments.env:
             import os
 
-            from ..project.inheritance import record_values
+            from ..project.inheritance import build_record_variables
 
-            os.environ.update({**values, **record_values(values, None)})
+            os.environ.update({**values, **build_record_variables(values, None)})
         else:
             self._shell.push({re.sub(r"\W", "_", name): value for name, value in values.items()})
 
@@ -80,8 +80,8 @@ def _load_values(names: list[str], service: str | None) -> tuple[dict[str, str],
         from ..api import project
         from ..flow import blocking
 
-        found = blocking.run(project.find(names or None, {}))
-        return found.values, {name: value for name, value in found.values.items() if name in found.secret}
+        found = blocking.run(project.resolve_values(names or None, {}))
+        return found.values, {name: value for name, value in found.values.items() if name in found.secret_names}
     from ..blocking import Secrets
     from ..model import Ref
 

@@ -71,11 +71,11 @@ class Keyring(KeyringBackend):
         Raises:
             PasswordSetError: the password could not be stored.
         """
-        from ..api.arguments import read_text
+        from ..api.arguments import read_text_value
         from ..flow.blocking import scrub_error
 
         try:
-            secret = read_text(password)
+            secret = read_text_value(password)
         except FactoryWagerError as error:
             scrub_error(error)
             raise PasswordSetError(str(error)) from None

@@ -41,7 +41,7 @@ def program() -> NoReturn:
 
 def _run(argv: Sequence[str], output: Output, alone: bool) -> int:
     output.quiet = True  # callers show on every call what is written to standard error
-    with output.showing_warnings(mark=False):
+    with output.showing_warnings(mark_seen=False):
         return _answer(argv)
 
 

@@ -22,14 +22,14 @@ _NAME_CHARACTERS: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz
 
 _WORDS: Final = "pass|pwd|secret|token|key|auth|cred|salt|jwt|cookie|seed|dsn|psk|webhook|kennwort|senha|contrasena"
 # Possible names of secrets, each with the character after it; for the engine and for `re`.
-NAMES: Final = (
+SECRET_NAME_PATTERNS: Final = (
     f"(?i)(?:{_WORDS})[a-z0-9_.-]*[^a-z0-9_.-]",
     "(?:[_.-]p(?:at|w)|P(?:at|w|AT|W))(?:[0-9_.-][A-Za-z0-9_.-]*)?[^A-Za-z0-9_.-]",
 )
-_NAME_PATTERNS: Final = tuple(re.compile(each.encode()) for each in NAMES)
+_NAME_PATTERNS: Final = tuple(re.compile(each.encode()) for each in SECRET_NAME_PATTERNS)
 _ANY_WORD: Final = re.compile(f"{_WORDS}|pat|pw".encode())
-_REST: Final = re.compile(rb"[A-Za-z0-9_.-]*+")
-_BEGINNING: Final = re.compile(rb"(?<![A-Za-z0-9_])[A-Za-z_]")
+_NAME_TAIL: Final = re.compile(rb"[A-Za-z0-9_.-]*+")
+_NAME_START: Final = re.compile(rb"(?<![A-Za-z0-9_])[A-Za-z_]")
 
 _SIGN: Final = rb"(?:=>|:{0,3}=|\?\??=|\.=|\+=|==|:(?!:))"
 _TYPE: Final = (  # no colon follows a type, but one follows `arn`, `vault` and the like
@@ -98,10 +98,10 @@ class Assignment(NamedTuple):
 
 
 def find_name_ends(data: bytes) -> Iterator[int]:
-    """Yield the end offset of each possible secret name: a superset of the matches of `NAMES`."""
+    """Yield the end offset of each possible secret name: a superset of the matches of `SECRET_NAME_PATTERNS`."""
     end = 0
     for found in _ANY_WORD.finditer(data.lower()):
-        if found.end() > end and (rest := _REST.match(data, found.end())) is not None:
+        if found.end() > end and (rest := _NAME_TAIL.match(data, found.end())) is not None:
             end = rest.end()
             yield end
 
@@ -113,8 +113,8 @@ def get_word_before(data: bytes, end: int) -> bytes:
 
 
 def extract_secret_name(run: bytes) -> str | None:
-    """The name at the end of such a run; ``None`` if it is not one of `NAMES`."""
-    found = _BEGINNING.search(run, len(run) > _MAX_NAME_LENGTH)
+    """The name at the end of such a run; ``None`` if it is not one of `SECRET_NAME_PATTERNS`."""
+    found = _NAME_START.search(run, len(run) > _MAX_NAME_LENGTH)
     if found is None or not any(each.search(run + b" ", found.start()) for each in _NAME_PATTERNS):
         return None
     return run[found.start() :].decode()
@@ -216,8 +216,8 @@ _ELEMENT: Final = re.compile(
     rb"(?P<bare>[^\s<>\]]{6,4000})"
 )
 _SETTER: Final = re.compile(rb"\(\s?" + _QUOTED_VALUE + rb"\s?\)")
-_SETS: Final = re.compile(r"(?:set|with|use|add)(?:_|(?=[A-Z]))", re.ASCII)
-_READS: Final = re.compile(
+_SETTER_PREFIX: Final = re.compile(r"(?:set|with|use|add)(?:_|(?=[A-Z]))", re.ASCII)
+_GETTER_PREFIX: Final = re.compile(
     r"(?:get|has|is|find|by|check|valid|verif|hash|encode|decode|encrypt|decrypt|parse|load|read|need)"
 )
 
@@ -279,7 +279,7 @@ def _match_notation(name: str, before: bytes, data: bytes, end: int, stop: int) 
     """The match of a notation that belongs to the name."""
     if data[end : end + 1] == b"(":
         last = name.rpartition(".")[2]
-        sets = _SETS.match(last) or ((before == b"." or "." in name) and not _READS.match(last))
+        sets = _SETTER_PREFIX.match(last) or ((before == b"." or "." in name) and not _GETTER_PREFIX.match(last))
         return _SETTER.match(data, end, stop) if sets else None
     is_element = before in (b"<", b">", b'"', b"'", b":")
     return (

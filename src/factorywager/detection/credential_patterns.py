@@ -21,13 +21,13 @@ class CredentialPattern(NamedTuple):
 
     Attributes:
         issuer: its name, as it writes it.
-        what: the issuer's name for the credential.
+        kind: the issuer's name for the credential.
         pattern: see `tokens.TokenKind.pattern`.
         marks: see `tokens.TokenKind.marks`.
     """
 
     issuer: str
-    what: str
+    kind: str
     pattern: str
     marks: tuple[str, ...]
 

@@ -14,14 +14,14 @@ from typing import Final
 
 from . import lookalikes
 from .indirect_values import describe_indirect_value
-from .marked_pattern import MarkedPattern
+from .marked_pattern import LazyPattern
 from .spelling import is_word, is_wordlike
 
 
 class Appearance(IntEnum):
     """How much a value looks like a secret, in ascending order. ``SHORT_RANDOM`` is short but randomly generated."""
 
-    NOTHING = 0  # words, code, a template, an example
+    NOT_SECRET = 0  # words, code, a template, an example
     WORD = 1  # a word with digits after it, as in weak passwords
     PASSWORD = 2  # short, and no word of a language
     SHORT_RANDOM = 3  # short, but randomly generated
@@ -41,24 +41,24 @@ _MANY_BITS: Final = 4.2  # no expression of a program has so many different char
 _SAMPLE_BITS: Final = 2.0
 
 _PIECES: Final = re.compile(r"[^A-Za-z0-9]+")
-_WORDY: Final = MarkedPattern(
+_WORDY: Final = LazyPattern(
     r"[A-Za-z]*|[A-Za-z][0-9]|[A-Za-z]{2,}[0-9]{1,6}|[0-9]+|[vV]?[0-9]{1,4}[A-Za-z]{0,3}"
     r"|[A-Za-z]+[0-9]{1,4}(?:[A-Za-z]{3,}|[A-Z][A-Za-z]*)"
 )
 _CAMEL_CASE_PARTS: Final = re.compile(r"[A-Z]?[a-z]{2,}|[A-Z]{2,}(?![a-z])|[0-9]+")
 _CASES: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
-_ABBREVIATIONS: Final = MarkedPattern(r"[a-z]{2,}(?:[A-Z][a-z]{2,})+")  # in code: `ecdhPriv`
-_PATH_OF_NAMES: Final = MarkedPattern(r"[A-Za-z_]{2,}[./][A-Za-z0-9_]+[./]")  # `identity.0.identity_ids.#`
+_ABBREVIATIONS: Final = LazyPattern(r"[a-z]{2,}(?:[A-Z][a-z]{2,})+")  # in code: `ecdhPriv`
+_PATH_OF_NAMES: Final = LazyPattern(r"[A-Za-z_]{2,}[./][A-Za-z0-9_]+[./]")  # `identity.0.identity_ids.#`
 _CAPITALIZED: Final = re.compile(r"[A-Z][a-z]+")
-_WORD: Final = MarkedPattern(r"[A-Za-z]{4}")
-UUID: Final = MarkedPattern(r"(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-_HEX: Final = MarkedPattern(r"(?:0x)?(?:[0-9a-f]+|[0-9A-F]+)")
-_LICENCE: Final = MarkedPattern(r"(?=.*[0-9].*[0-9])(?=.*[A-Z].*[A-Z])([A-Z0-9]{4,8})(?:-[A-Z0-9]{4,8}){2,8}")
-_BASE64: Final = MarkedPattern(r"[A-Za-z0-9+/]{6,400}={0,2}")
-_WITHOUT_SEPARATORS: Final = MarkedPattern(r"[A-Za-z0-9!#$%^&*?+]+")
+_WORD: Final = LazyPattern(r"[A-Za-z]{4}")
+UUID: Final = LazyPattern(r"(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_HEX: Final = LazyPattern(r"(?:0x)?(?:[0-9a-f]+|[0-9A-F]+)")
+_LICENCE: Final = LazyPattern(r"(?=.*[0-9].*[0-9])(?=.*[A-Z].*[A-Z])([A-Z0-9]{4,8})(?:-[A-Z0-9]{4,8}){2,8}")
+_BASE64: Final = LazyPattern(r"[A-Za-z0-9+/]{6,400}={0,2}")
+_WITHOUT_SEPARATORS: Final = LazyPattern(r"[A-Za-z0-9!#$%^&*?+]+")
 # Only the first part of an Azure key is random; the fields after its signature are mostly "A".
-_AZURE_KEY: Final = MarkedPattern(r"([A-Za-z0-9]{52})JQQJ9[9DH]", "JQQJ9")
-_PERCENT: Final = MarkedPattern(r"%[0-9A-Fa-f]{2}", "%")
+_AZURE_KEY: Final = LazyPattern(r"([A-Za-z0-9]{52})JQQJ9[9DH]", "JQQJ9")
+_PERCENT: Final = LazyPattern(r"%[0-9A-Fa-f]{2}", "%")
 
 
 def entropy(text: str) -> float:
@@ -91,9 +91,9 @@ def classify_value(text: str) -> Appearance:
         or lookalikes.is_template(text)
         or lookalikes.is_public_key_or_hash(text)
     ):
-        return Appearance.NOTHING
+        return Appearance.NOT_SECRET
     appearance = _classify_shape(text)
-    return Appearance.NOTHING if appearance and describe_indirect_value(text) is not None else appearance
+    return Appearance.NOT_SECRET if appearance and describe_indirect_value(text) is not None else appearance
 
 
 def _decode_base64_text(text: str) -> str | None:
@@ -108,16 +108,16 @@ def _classify_shape(text: str) -> Appearance:  # noqa: PLR0911 - one form after 
     bits = entropy(text)
     digits = sum(map(str.isdigit, text))
     if digits == len(text):
-        return Appearance.PASSWORD if digits >= _LONG and bits > _FEW_BITS else Appearance.NOTHING
+        return Appearance.PASSWORD if digits >= _LONG and bits > _FEW_BITS else Appearance.NOT_SECRET
     if len(text) >= _LONG and digits and (_HEX.fullmatch(text) or UUID.fullmatch(text)):
-        return Appearance.RANDOM if bits > _HEX_BITS else Appearance.NOTHING
+        return Appearance.RANDOM if bits > _HEX_BITS else Appearance.NOT_SECRET
     if lookalikes.is_identifier(text) or (lookalikes.is_code(text) and not _is_random_despite_symbols(text, bits)):
-        return Appearance.NOTHING
+        return Appearance.NOT_SECRET
     if _LICENCE.fullmatch(text):
         return Appearance.RANDOM
     pieces = [piece for piece in _PIECES.split(text) if piece]
     if bits < _FEW_BITS or not any(map(str.isalpha, text)):
-        return Appearance.NOTHING
+        return Appearance.NOT_SECRET
     if all(map(_WORDY.fullmatch, pieces)):
         return _classify_words(text, len(pieces), digits, bits)
     if digits and not _is_camel_case(text):
@@ -154,9 +154,9 @@ def _classify_words(text: str, pieces: int, digits: int, bits: float) -> Appeara
         return _classify_generated(text, bits)
     if pieces == 1:
         is_camel_name = len(_CAPITALIZED.findall(text)) > 2
-        return Appearance.WORD if digits and 8 <= len(text) <= 24 and not is_camel_name else Appearance.NOTHING
+        return Appearance.WORD if digits and 8 <= len(text) <= 24 and not is_camel_name else Appearance.NOT_SECRET
     has_symbols = set(text) & set("!@#$%^&*?") and not _PATH_OF_NAMES.match(text)
-    return Appearance.PASSWORD if has_symbols and digits and len(text) >= 8 else Appearance.NOTHING
+    return Appearance.PASSWORD if has_symbols and digits and len(text) >= 8 else Appearance.NOT_SECRET
 
 
 def _has_random_case(text: str, digits: int) -> bool:

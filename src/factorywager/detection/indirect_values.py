@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .marked_pattern import MarkedPattern
+from .marked_pattern import LazyPattern
 
 # The scheme of a reference, in lower case, and its program.
 _REFERENCE_SCHEMES: Final = {
@@ -45,8 +45,8 @@ _REFERENCE_SCHEMES: Final = {
     **dict.fromkeys(("file", "path"), "a file"),
     **dict.fromkeys(("cmd", "exec", "command", "shell"), "a command"),
 }
-_SCHEME: Final = MarkedPattern(r"(?s)([A-Za-z0-9][A-Za-z0-9-]{1,30}):(//)?(\S.{0,2000})")
-_ACCOUNT: Final = MarkedPattern(r"[^\s/@]{0,256}:[^\s/@]{1,512}@")  # then it is a URL with a password
+_SCHEME: Final = LazyPattern(r"(?s)([A-Za-z0-9][A-Za-z0-9-]{1,30}):(//)?(\S.{0,2000})")
+_ACCOUNT: Final = LazyPattern(r"[^\s/@]{0,256}:[^\s/@]{1,512}@")  # then it is a URL with a password
 # Without slashes these may be the beginning of a password: `pass:word`.
 _NEED_SLASHES: Final = frozenset(
     {
@@ -57,9 +57,9 @@ _NEED_SLASHES: Final = frozenset(
 )
 
 _NAME: Final = r"[A-Za-z_][A-Za-z0-9_.-]{0,100}"
-# Each expression with its marks, as in `MarkedPattern`.
+# Each expression with its marks, as in `LazyPattern`.
 _FORMS: Final = tuple(
-    (MarkedPattern(f"(?s){pattern}", marks), description)
+    (LazyPattern(f"(?s){pattern}", marks), description)
     for pattern, marks, description in (
         (r"ref\+[a-z][a-z0-9+-]{1,30}:.+|secretref\+[a-z].+", ("ref+",), "a reference of vals (ref+)"),
         (r"encrypted:[A-Za-z0-9+/=_-]+", ("encrypted:",), "encrypted by dotenvx"),
@@ -134,7 +134,7 @@ _FORMS: Final = tuple(
 )
 # These count wherever they are in the value, because the whole changes with that part.
 _EMBEDDED_FORMS: Final = tuple(
-    (MarkedPattern(pattern, marks), description)
+    (LazyPattern(pattern, marks), description)
     for pattern, marks, description in (
         (r"\{\{[^{}]{1,300}\}\}|\{%[^{}]{1,300}%\}|<%[^<>]{1,300}%>", ("{{", "{%", "<%"), "made of a template"),
         (
@@ -161,7 +161,7 @@ _EMBEDDED_FORMS: Final = tuple(
 
 
 # Substitutions of a shell, perhaps in quotes; docker compose writes $$ for $.
-_SHELL_SUBSTITUTION: Final = MarkedPattern(
+_SHELL_SUBSTITUTION: Final = LazyPattern(
     r"""(?P<quote>["']?)(?:\$?\$(?:\((?:[^()]|\([^()]*\)){1,1000}\)|\{[^{}]{1,300}\}|[A-Z_][A-Z0-9_]*)"""
     r"""|`[^`\r\n]{1,1000}`|<\([^()]{1,1000}\))(?P=quote)"""
 )

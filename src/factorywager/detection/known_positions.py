@@ -14,7 +14,7 @@ from typing import Final
 from .heuristics import Appearance
 from .position import KUBERNETES_SECRETS, QUOTED, VALUE, CredentialPosition, find_mark_ends
 
-_WHAT: Final = "password of a command"
+_COMMAND_DESCRIPTION: Final = "password of a command"
 _OTHER_ARGUMENTS: Final = r"(?:\\\r?\n|[^\n]){0,400}?(?<=\s)"  # further arguments, also on lines of their own
 _USER: Final = r"[\w.@\\/+-]{1,100}"
 _BARE: Final = r"(?P<bare>[^\s\"']{4,200})"
@@ -23,13 +23,15 @@ _BARE: Final = r"(?P<bare>[^\s\"']{4,200})"
 def _option(commands: str, option: str, separator: str = r"[ =]{0,2}") -> CredentialPosition:
     """An option of these commands whose value is a password."""
     marks = tuple(f"{command} " for command in commands.split(", "))
-    return CredentialPosition(_WHAT, marks, rf"{_OTHER_ARGUMENTS}{option}{separator}{VALUE}")
+    return CredentialPosition(_COMMAND_DESCRIPTION, marks, rf"{_OTHER_ARGUMENTS}{option}{separator}{VALUE}")
 
 
 def _login(commands: str, options: str, separator: str) -> CredentialPosition:
     """An option of these commands whose value has a user and a password."""
     marks = tuple(f"{command} " for command in commands.split(", "))
-    return CredentialPosition(_WHAT, marks, rf"{_OTHER_ARGUMENTS}(?:{options})[ =]?[\"']?{_USER}{separator}{_BARE}")
+    return CredentialPosition(
+        _COMMAND_DESCRIPTION, marks, rf"{_OTHER_ARGUMENTS}(?:{options})[ =]?[\"']?{_USER}{separator}{_BARE}"
+    )
 
 
 # Commands that read a password from a pipe.
@@ -39,7 +41,7 @@ _STDIN_READERS: Final = (
 )
 
 # The commands are described in their own manuals.
-COMMANDS: Final = (
+COMMAND_POSITIONS: Final = (
     _login("curl, http, https, xh, wget, etcdctl", "-u|-U|-a|--user|--proxy-user|--auth", ":"),
     _login("smbclient, rpcclient, smbget, smbmap, net, wmic, winexe", "-U", "%"),
     _login("lftp", "-u", ","),
@@ -61,24 +63,28 @@ COMMANDS: Final = (
     _option("openssl", r"(?:[^\s]{0,20}pass:|-k )", ""),
     _option("net use", rf"/user:{_USER}", r"\s"),
     CredentialPosition(
-        _WHAT,
+        _COMMAND_DESCRIPTION,
         ("sqlplus ", "rman ", "expdp ", "impdp ", "sqlldr "),
         r"(?:[^\n]{0,100}?\s)?[\"']?[\w$#.]{1,64}/(?P<bare>[^\s@/\"']{4,200})@",
     ),
-    CredentialPosition(_WHAT, ("add_user ", "change_password ", "wpa_passphrase ", "net user "), rf"{_USER}\s{VALUE}"),
-    CredentialPosition(_WHAT, ("htpasswd ",), rf"(?:-[a-zA-Z]{{1,8}}\s){{1,4}}(?:[^\s]{{1,200}}\s)?{_USER}\s{VALUE}"),
     CredentialPosition(
-        _WHAT,
+        _COMMAND_DESCRIPTION, ("add_user ", "change_password ", "wpa_passphrase ", "net user "), rf"{_USER}\s{VALUE}"
+    ),
+    CredentialPosition(
+        _COMMAND_DESCRIPTION, ("htpasswd ",), rf"(?:-[a-zA-Z]{{1,8}}\s){{1,4}}(?:[^\s]{{1,200}}\s)?{_USER}\s{VALUE}"
+    ),
+    CredentialPosition(
+        _COMMAND_DESCRIPTION,
         ("echo ", "printf "),
         rf"(?:-[neE]{{1,3}}\s|[\"']%s(?:\\n)?[\"']\s)?{VALUE}\s{{0,8}}\|[^\n]{{0,300}}?{_STDIN_READERS}",
     ),
     CredentialPosition(
-        _WHAT,
+        _COMMAND_DESCRIPTION,
         ("echo ", "printf "),
         rf"(?:-[neE]{{1,3}}\s)?[\"']?{_USER}:(?P<bare>[^\s\"'\\]{{4,200}})(?:\\n)?[\"']?\s{{0,8}}\|[^\n]{{0,100}}?chpasswd",
     ),
     CredentialPosition(
-        _WHAT, ("--password-stdin", "--with-token", "--passphrase-fd"), rf"[^\n]{{0,100}}?<<<\s?{VALUE}"
+        _COMMAND_DESCRIPTION, ("--password-stdin", "--with-token", "--passphrase-fd"), rf"[^\n]{{0,100}}?<<<\s?{VALUE}"
     ),
 )
 
@@ -94,7 +100,7 @@ def _marks(functions: str, *between: str) -> tuple[str, ...]:
 _KEY: Final = r"[\"'`](?P<bare>[A-Za-z0-9+_=-]{20,200})[\"'`]"
 _CLIENTS: Final = "lient API Api SDK Sdk ervice Auth Bot rovider ateway onnector Session"
 
-CALLS: Final = (
+CALL_POSITIONS: Final = (
     CredentialPosition(
         "password in a call",
         _marks("ogin ogon LOGIN ignIn ign_in uth uthenticate uthentication redential redentials", "", "=", " = "),
@@ -142,7 +148,7 @@ _CHAINS: Final = (
 )
 _HOOKS: Final = "hook hooks webhook webhooks incoming build_hooks deploy_hook deploy_hooks deploy key"
 
-DOCUMENTS: Final = (
+DOCUMENT_POSITIONS: Final = (
     CredentialPosition(
         "password in SQL",
         ("IDENTIFIED ", "identified ", "Identified "),
@@ -248,7 +254,12 @@ DOCUMENTS: Final = (
 )
 
 
-POSITIONS: Final[tuple[CredentialPosition, ...]] = (*COMMANDS, *CALLS, *DOCUMENTS, *KUBERNETES_SECRETS)
+POSITIONS: Final[tuple[CredentialPosition, ...]] = (
+    *COMMAND_POSITIONS,
+    *CALL_POSITIONS,
+    *DOCUMENT_POSITIONS,
+    *KUBERNETES_SECRETS,
+)
 
 
 def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None) -> Iterator[tuple[str, int, int]]:
@@ -260,7 +271,7 @@ def find_in_positions(data: bytes, ends: Iterable[tuple[int, int]] | None = None
     """
     for number, end in _find_mark_ends(data) if ends is None else ends:
         for begin, stop in POSITIONS[number].find_secret_spans(data, end):
-            yield POSITIONS[number].what, begin, stop
+            yield POSITIONS[number].description, begin, stop
 
 
 def _find_mark_ends(data: bytes) -> Iterator[tuple[int, int]]:

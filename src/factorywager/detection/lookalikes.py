@@ -10,7 +10,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final
 
-from .marked_pattern import MarkedPattern
+from .marked_pattern import LazyPattern
 from .names import is_ordinary_value
 from .placeholders import is_placeholder
 from .spelling import is_wordlike
@@ -92,40 +92,40 @@ def is_published_example(text: str) -> bool:
     return "EXAMPLE" in text or any(each in text for each in _PUBLISHED_EXAMPLES)
 
 
-_TEMPLATE: Final = MarkedPattern(
+_TEMPLATE: Final = LazyPattern(
     r"\$\{|\$\([A-Za-z]|\$\[|\{\{[^{}]|\{[A-Za-z_][\w.]*\}|\{[0-9]?\}|<[A-Za-z][^>]*>|\$[A-Z_]{3,}(?![a-z0-9])"
     r"|%(?:\[[0-9]\])?[sdrxi](?![A-Za-z0-9])|%\(|…|\*{3}|\.\.\.|://|\A//|%\w?\{|\$\w+\["
     r"|0-9a-z|a-z0-9|a-zA-Z|A-Za-z|\\.*\\"  # regular expressions
 )
 # Of a program or a regular expression; random passwords have such signs, too.
-_CODE: Final = MarkedPattern(
+_CODE: Final = LazyPattern(
     r"\}\}|\A[$%!./~&#^]|\A@[\w.]+\Z|::|\]\(|\)\)|\{[0-9]+,?[0-9]*\}|\(\?|\[\^|\\[nrtux0-9]"
     r"|(?<![A-Za-z])a-z|A-Z(?![A-Za-z])|0-9a-f"
     r"|[A-Za-z_]\w*[(\[]|->|=>|&&|\|\||==(?!\Z)"
 )
-_EXAMPLE_WORDS: Final = MarkedPattern(
+_EXAMPLE_WORDS: Final = LazyPattern(
     r"(?i)example|placeholder|changeme|change[-_]me|replace|dummy|y[-_]?o[-_]?u[-_]?r[-_]|redacted|x{6}|0{8}|\*{4}"
     r"|insert|todo|sample|not[-_ ]?(?:(?:a|my)[-_ ]?)?(?:real|secret)|#{4}|fixture|foo[-_]?bar|made[-_]?up|lorem|fake"
     r"|mock|deadbeef|([0-9]{3,})(?:-\1){2}"
 )
 # Passwords in documentation and tests: `somePassw0rd`, `4-v3ry-53cr37-p455w0rd`, `Test1234!`.
 _LEETSPEAK: Final = str.maketrans("@43105$7!", "aaeiosstl")
-_PASSWORD_WORDS: Final = MarkedPattern(
+_PASSWORD_WORDS: Final = LazyPattern(
     r".*pass?(?:word|wd).*"
     r"|(?:my|the|some|super|top|very|new|old|strong|weak|long|short|db|admin|root|user|secure|secret|pass|pwd|word|token|key|api"
     r"|test|testing|hello|world|foo|bar|baz|qux|guest|demo|dev|local|welcome|letmein|qwerty|abc|for|not|is|this|your|here|value"
     r"|correct|good|bad|other|another|first|second|string|data|login|app|client|service|server)+"
 )
-_PASSWORD_HASH: Final = MarkedPattern(
+_PASSWORD_HASH: Final = LazyPattern(
     r"(?:argon2:)?\$[0-9a-z][0-9a-z-]{0,12}\$|pbkdf2[_:-]|\{(?i:ssha|sha|crypt|pbkdf2|scrypt|argon2|bcrypt)|SCRAM-SHA-|md5[0-9a-f]{32}\Z|\*[0-9A-F]{40}\Z"
 )
 # Public keys and checksums, by their beginnings.
-_PUBLIC: Final = MarkedPattern(
+_PUBLIC: Final = LazyPattern(
     r"ssh-|ecdsa-|AAAA[BCE]3Nza|MII|MFkwEwYH|MHYwEAYH|MIGfMA0G|MCowBQYDK2|mQ[EIMG][NM]|mDME|xs[BFC][NM]|age1"
     r"|pk_(?:live|test)_|pk\.eyJ|sha(?:1|256|384|512)[:-]|hmac-sha|data:|arn:|urn:|phc_|AGE-PLUGIN-YUBIKEY-"
     r"|2\.[A-Za-z0-9+/]{22}==\||\{[A-Za-z0-9+/]{43,}={1,2}\}"  # ciphertext of Bitwarden and Maven
 )
-_IDENTIFIERS: Final = MarkedPattern(
+_IDENTIFIERS: Final = LazyPattern(
     r"(?i)v?[0-9]+\.[0-9]+\.[0-9]+[-.+][\w./+-]*"  # versions
     r"|[0-9.]+(?:[-_.]?(?:rc|alpha|beta|a|b|dev|post|snapshot|final|release|jre|android)[-_.0-9]*)*"
     r"|[0-9]{4}-[0-9]{2}.*|[0-9:.+TZ-]+"
@@ -138,7 +138,7 @@ _IDENTIFIERS: Final = MarkedPattern(
     r"|0x[0-9a-f_]{1,31}"  # numbers in code; a key has at least 128 bits
 )
 # Words of technology that have digits.
-_TECHNICAL: Final = MarkedPattern(
+_TECHNICAL: Final = LazyPattern(
     r"(?i)(?:ed|x|curve)?(?:25519|448)|x509|base(?:16|32|58|64)|saml2|sha-?[0-9]{1,3}|md5|utf-?(?:8|16)|ipv[46]|oauth[12]"
     r"|(?<![a-z])(?:k8s|i18n|l10n|ec2|s3)(?![a-z])"
     r"|aes-?[0-9]{0,3}|p(?:256|384|521)|secp[0-9]{3}[kr]1|pkcs[0-9]{1,2}|rfc[0-9]+|http[23]|(?<![a-z])v[0-9]{1,2}|3des"

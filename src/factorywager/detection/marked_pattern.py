@@ -1,4 +1,4 @@
-"""`MarkedPattern`: a regular expression that is compiled only when a text could match it.
+"""`LazyPattern`: a regular expression that is compiled only when a text could match it.
 
 Compiling all classification patterns would be a quarter of the startup instructions of `run --broker`, and a typical
 environment needs few of them.
@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterator
 
 
-class MarkedPattern:
+class LazyPattern:
     """A lazy `re.Pattern` that is compiled only once a text contains its literal markers.
 
     Args:

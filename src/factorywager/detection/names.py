@@ -9,7 +9,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from .marked_pattern import MarkedPattern
+from .marked_pattern import LazyPattern
 
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 
@@ -77,7 +77,7 @@ _RANDOM_BY_NATURE: Final = _words(
     "address"
 )
 # Members in which docker compose and Helm name secrets that are elsewhere.
-_NAMES_OF_SECRETS: Final = MarkedPattern(
+_SECRET_REFERENCE_KEY: Final = LazyPattern(
     r"(?i)(?:\A|\.)secrets\[[0-9]+\]\Z|existing_?-?secret\Z", "secret", ("]", "existing")
 )
 # Secrets may begin with a slash, too, but not with these.
@@ -85,7 +85,7 @@ _FOLDERS: Final = ("/run/", "/etc/", "/home/", "/Users/", "/opt/", "/var/", "/us
 _HARMLESS_NAMES: Final = ("pwd", "oldpwd", "publickeytoken")  # a shell's working directories (POSIX); a name in .NET
 
 # Words that are written together: PGPASSWORD, DBPASS, AUTHTOKEN, ACCESSKEY.
-_COMPOUND: Final = MarkedPattern(
+_COMPOUND: Final = LazyPattern(
     r"(?P<before>[a-z]{0,40}?)(?P<word>password|passwd|passphrase|passcode|passwort|pwd|secret|token|credential)s?"
     r"(?P<after>[a-z]{0,40})"
     r"|(?P<kind>api|access|secret|private|preshared|encryption|encrypt|signing|sign|license|auth|master|account|session|service"
@@ -101,7 +101,7 @@ _NOT_COMPOUNDS: Final = _words(
     "authority xauthority"
 )
 
-_PLAIN: Final = MarkedPattern(
+_ORDINARY_VALUE: Final = LazyPattern(
     r"[0-9]{1,15}|[0-9.]{3,40}|[0-9]{4}-[0-9]{2}-[0-9]{2}.{0,30}"  # numbers, versions and addresses, dates
     r"|(?:/|\./|~/|[A-Za-z]:\\)[^\s]{0,1000}"  # paths
     r"|[a-z][a-z0-9+.-]{1,20}://\S{1,2000}"  # URLs; those with a password were matched before
@@ -113,7 +113,7 @@ _PLAIN: Final = MarkedPattern(
 
 def classify_name(key: str, text: str) -> bool | None:
     """Whether the name belongs to a secret (true) or to configuration (false); ``None`` if it shows neither."""
-    if key.lower() in _HARMLESS_NAMES or _NAMES_OF_SECRETS.search(key[-512:]):
+    if key.lower() in _HARMLESS_NAMES or _SECRET_REFERENCE_KEY.search(key[-512:]):
         return False
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
@@ -127,7 +127,7 @@ def classify_name(key: str, text: str) -> bool | None:
     return False if "public" in words[-2:] else None
 
 
-def explains_random_value(key: str) -> bool:
+def name_implies_random_value(key: str) -> bool:
     """Whether a setting's name leads one to expect a random value, as CLIENT_ID does and PRIMARY_KEY does not."""
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _NON_SECRET_KEY_KINDS, _NON_SECRET_TOKEN_KINDS)
@@ -155,7 +155,7 @@ def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: b
         return False
     if word in _SECRET_WORDS:
         # a name may only begin like a secret's (SECRET_SANTA_DATE), so the value must not look like a setting
-        return True if last or not (_PLAIN.fullmatch(text) or is_setting(text)) else None
+        return True if last or not (_ORDINARY_VALUE.fullmatch(text) or is_setting(text)) else None
     is_weak = word in _WEAK_WORDS and word != "key"
     if word == "dsn" and "://" in text and "@" not in text:
         is_weak = False  # no login: null://null, smtp://localhost:1025
@@ -187,4 +187,4 @@ def is_setting(text: str) -> bool:
 
 def is_ordinary_value(text: str) -> bool:
     """Whether this is a number, a date, a path, a URL, a host, an address or a checksum."""
-    return _PLAIN.fullmatch(text) is not None
+    return _ORDINARY_VALUE.fullmatch(text) is not None

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .marked_pattern import MarkedPattern
+from .marked_pattern import LazyPattern
 
 
 def _words(text: str) -> frozenset[str]:
@@ -29,7 +29,7 @@ _PLACEHOLDER_WORDS: Final = (
     r"|dummy|sample|fake|notset|not[-_ ]?set|not[-_ ]?a[-_ ]?(?:real[-_ ]?)?(?:secret|key|token|password)"
     r"|(?:dummy|fake|sample|placeholder|mock)[-_ ](?:key|token|secret|password|value).{0,20}"
 )
-_PLACEHOLDER: Final = MarkedPattern(
+_PLACEHOLDER: Final = LazyPattern(
     # perhaps an issuer's mark, and then nothing of a credential
     r"(?i)(?:(?:sk|pk|rk|ghp|gho|ghs|glpat|xox[abp]|npm|pypi|whsec|hf|key|AIza|AKIA|SG|eyJ|Bearer)"
     r"[-_. ]?(?:(?:live|test|proj|ant|api[0-9]*|svcacct)[-_.])?)?"

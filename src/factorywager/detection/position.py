@@ -33,7 +33,7 @@ class CredentialPosition:
     """A pattern for a position where a credential is expected.
 
     Attributes:
-        what: its description in reports.
+        description: its description in reports.
         marks: literals, one of which occurs at every such position.
         rest: a regular expression for the text after the marker. It captures the value in a group named ``double``,
             ``single``, ``back`` or ``bare``, or several values in ``arguments``. All repetitions are bounded.
@@ -50,7 +50,7 @@ class CredentialPosition:
         before: str = "",
         min_appearance: Appearance = Appearance.PASSWORD,
     ) -> None:
-        self.what = what
+        self.description = what
         self.marks = marks
         self._after_pattern = rest
         self._before_pattern = before
@@ -63,12 +63,12 @@ class CredentialPosition:
 
     def find_secret_spans(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The spans of the credentials that belong to the mark that ends at a position."""
-        for at, value in self.values(data, end):
+        for at, value in self.iter_candidates(data, end):
             if classify_value(value.decode("utf-8", "replace")) >= self._min_appearance:
                 yield at, at + len(value)
                 return
 
-    def values(self, data: bytes, end: int) -> Iterator[tuple[int, bytes]]:
+    def iter_candidates(self, data: bytes, end: int) -> Iterator[tuple[int, bytes]]:
         """Each text that may be the credential, and its position."""
         rest, before = self._expressions
         found = rest.match(data, end, end + _MAX_CONTEXT)

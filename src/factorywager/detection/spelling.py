@@ -33,7 +33,7 @@ _COMMON_TRIGRAMS: Final = (
     "42fA1FEqWfuYgPo/i2aAfw=="
 )
 _MIN_TRIGRAMS: Final = 5  # threes
-_WORD: Final = 5  # consecutive common trigrams; a longer text has that many by chance
+_MIN_TRIGRAM_RUN: Final = 5  # consecutive common trigrams; a longer text has that many by chance
 _SHORT: Final = 16  # characters
 
 
@@ -57,7 +57,9 @@ def is_wordlike(text: str) -> bool | None:
     if 2 * sum(trigram in common for trigram in letters) > len(letters):
         return True
     longest = max((len(tuple(run)) for known, run in groupby(trigrams, common.__contains__) if known), default=0)
-    return longest >= (_WORD if len(text) <= _SHORT else 2 * _WORD)  # a word behind an abbreviation: `phpmyadmin`
+    return longest >= (
+        _MIN_TRIGRAM_RUN if len(text) <= _SHORT else 2 * _MIN_TRIGRAM_RUN
+    )  # a word behind an abbreviation: `phpmyadmin`
 
 
 def is_word(letters: str) -> bool:

@@ -16,7 +16,7 @@ from .credential_patterns import PATTERNS
 from .spelling import is_wordlike
 
 # No part of a word, except in an escape of JSON, of a URL or of a terminal.
-_BEFORE: Final = (
+_LEFT_BOUNDARY: Final = (
     r"(?:(?<![A-Za-z0-9_])|(?<=\\[nrt])|(?<=\\u00[0-9a-fA-F][0-9a-fA-F])|(?<=%[0-9a-fA-F][0-9a-fA-F])|(?<=\[[0-9]m)"
     r"|(?<=[\[;][0-9][0-9]m))"
 )
@@ -24,7 +24,7 @@ _WEAK_MARK: Final = 2  # characters
 _ENOUGH_DIGITS: Final = 4  # digits in the random tail, which words do not have
 _RANDOM_TAIL: Final = 24  # randomly generated characters at the end of a credential
 
-HEADLESS: Final = "private key without a header"
+HEADERLESS_KEY_NAME: Final = "private key without a header"
 
 
 class TokenKind(NamedTuple):
@@ -34,25 +34,25 @@ class TokenKind(NamedTuple):
         name: the issuer's name for it.
         marks: literal texts, one of which is in every match, so that most texts need no regular expression.
         pattern: the whole credential, without its boundaries, which `expression` adds.
-        revoke: one sentence that tells its owner how to revoke it.
+        revoke_hint: one sentence that tells its owner how to revoke it.
     """
 
     name: str
     marks: tuple[str, ...]
     pattern: str
-    revoke: str
+    revoke_hint: str
 
     @property
     def expression(self) -> str:
         """`pattern`, but not inside a longer word."""
-        return f"{_BEFORE}{self.pattern}(?![A-Za-z0-9_~])"
+        return f"{_LEFT_BOUNDARY}{self.pattern}(?![A-Za-z0-9_~])"
 
     @property
     def has_short_marker(self) -> bool:
         """Whether the issuer's mark is so short that it occurs everywhere."""
         return max(map(len, self.marks)) <= _WEAK_MARK
 
-    def is_match(self, text: str) -> bool:
+    def is_plausible(self, text: str) -> bool:
         """Whether a text of this shape is a credential: with a weak mark, words can have the same shape."""
         if not self.has_short_marker:
             return True
@@ -68,7 +68,7 @@ _AWS: Final = "Deactivate the access key in IAM, create a new one, then delete t
 _REVOKE: Final = "Revoke it in your {} account settings, then create a new one."
 _GITLAB: Final = "Revoke it in GitLab under the access tokens of the user, group or project."
 
-_MARKED: Final = (
+_COMMON_TOKENS: Final = (
     TokenKind("GitHub personal access token", ("ghp_",), r"ghp_[A-Za-z0-9]{36,251}", _GITHUB),
     TokenKind("GitHub OAuth token", ("gho_",), r"gho_[A-Za-z0-9]{36,251}", _GITHUB),
     TokenKind(
@@ -190,7 +190,7 @@ _MARKED: Final = (
 # developers.openai.com/api/reference, platform.claude.com/docs/en/api, docs.digitalocean.com/reference/api,
 # twilio.com/docs/sendgrid/api-reference, docs.doppler.com/reference, developers.notion.com/reference,
 # core.telegram.org/bots/api, twilio.com/docs/usage/api.
-APIS: Final = MappingProxyType(
+ISSUER_API_PATTERNS: Final = MappingProxyType(
     {
         "anthropic": "api.anthropic.com",
         "digitalocean": "api.digitalocean.com",
@@ -209,7 +209,7 @@ APIS: Final = MappingProxyType(
 )
 
 # kinds whose shape does not show the issuer
-GENERAL: Final = (
+GENERIC_TOKENS: Final = (
     TokenKind(
         "JSON Web Token",
         ("eyJ",),
@@ -234,7 +234,7 @@ GENERAL: Final = (
         )
         for name, marks, pattern in (
             (
-                HEADLESS,  # the beginnings of PKCS #1 and #8 in base64
+                HEADERLESS_KEY_NAME,  # the beginnings of PKCS #1 and #8 in base64
                 ("IBAAKC", "IBADANBgkqh", "MIGHAgEAMBMGByqGSM49", "MHcCAQEE", "MC4CAQAwBQYDK2V"),
                 r"(?:MII[A-Za-z0-9]{3,5}IBAAKC|MII[A-Za-z0-9]{3,5}IBADANBgkqh|MIGHAgEAMBMGByqGSM49|MHcCAQEE|MC4CAQAwBQYDK2V)"
                 r"[A-Za-z0-9+/]{30,8192}",
@@ -278,12 +278,12 @@ GENERAL: Final = (
 )
 
 TOKENS: Final = (
-    *_MARKED,
+    *_COMMON_TOKENS,
     *(
-        TokenKind(f"{shape.issuer} {shape.what}", shape.marks, shape.pattern, _REVOKE.format(shape.issuer))
+        TokenKind(f"{shape.issuer} {shape.kind}", shape.marks, shape.pattern, _REVOKE.format(shape.issuer))
         for shape in PATTERNS
     ),
-    *GENERAL,
+    *GENERIC_TOKENS,
 )
 
 
@@ -309,7 +309,7 @@ def find_candidate_kinds(text: str) -> list[TokenKind]:
 def identify_token(text: str) -> TokenKind | None:
     """The first kind of credential whose shape occurs in the text, or ``None``."""
     for token in find_candidate_kinds(text):
-        if any(token.is_match(found[0]) for found in compile_token_pattern(token).finditer(text)):
+        if any(token.is_plausible(found[0]) for found in compile_token_pattern(token).finditer(text)):
             return token
     return None
 
@@ -320,7 +320,7 @@ def find_tokens(text: str) -> list[tuple[TokenKind, str]]:
         (match, token) for token in find_candidate_kinds(text) for match in compile_token_pattern(token).finditer(text)
     ]
     found.sort(key=lambda each: each[0].start())
-    return [(token, match[0]) for match, token in found if token.is_match(match[0])]
+    return [(token, match[0]) for match, token in found if token.is_plausible(match[0])]
 
 
 def identify_token_in_buffer(value: memoryview) -> TokenKind | None:

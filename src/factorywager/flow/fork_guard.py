@@ -39,14 +39,15 @@ class ForkGuard:
             ...
 
     Attributes:
-        broken: whether this process was forked inside a section anyway, either by the thread that was in it (a signal
+        forked_in_section: whether this process was forked inside a section anyway, either by the thread that was in it
+        (a signal
             handler) or because the section did not end in time.
     """
 
-    __slots__ = ("_forking_threads", "_inside", "broken")
+    __slots__ = ("_forking_threads", "_inside", "forked_in_section")
 
     def __init__(self) -> None:
-        self.broken = False
+        self.forked_in_section = False
         self._inside: dict[int, int] = {}  # nesting depth by thread
         self._forking_threads: dict[int, bool] = {}  # by thread that is about to fork: whether all sections have ended
 
@@ -137,7 +138,9 @@ class ForkGuard:
         thread_id = get_ident()
         depth = self._inside.get(thread_id, 0)
         # A thread may have registered a section without entering it, so trust what `before_fork` saw.
-        self.broken = self.broken or bool(self._inside and not self._forking_threads.get(thread_id))
+        self.forked_in_section = self.forked_in_section or bool(
+            self._inside and not self._forking_threads.get(thread_id)
+        )
         self._inside.clear()
         if depth:
             self._inside[thread_id] = depth

@@ -19,7 +19,7 @@ from .found import FoundValue, ValueOrigin
 from .google_authenticator import Transfer, read_transfer
 from .json_text import parse_json
 from .nested import get_dict, get_list, get_str, make_unique_paths
-from .one_time import OneTimeCodes, decode_seed, split_label, split_url
+from .one_time import Totp, decode_seed, split_label, split_url
 
 name = "authenticator"
 
@@ -27,7 +27,7 @@ _ENCRYPTED_FILE: Final = re.compile(r"otp_accounts.*\.json\.(?:aes|gpg)|raivo-ot
 _URL_LINE: Final = re.compile(r"(?i)(?:QR-Code:)?(?P<url>otpauth(?P<transfer>-migration)?://.*)")  # as zbarimg prints
 _BETWEEN_URLS: Final = re.compile(r",(?=otpauth://)")  # early versions of Ente Auth
 _TRASHED: Final = ValueOrigin("in the trash", is_external=True)
-_UNREAD: Final = "(seed)"  # in the place of a seed that is skipped
+_SKIPPED_SEED_TEXT: Final = "(seed)"  # in the place of a seed that is skipped
 _STRATUM_KINDS: Final = {"1": "hotp", "2": "totp", "4": "steam"}
 _STRATUM_ALGORITHMS: Final = {"0": "SHA1", "1": "SHA256", "2": "SHA512"}
 
@@ -37,7 +37,7 @@ class _Account(NamedTuple):
 
     issuer: str
     account: str
-    read: Callable[[], OneTimeCodes]
+    read: Callable[[], Totp]
     note: str = ""
     origin: ValueOrigin | None = None
     remarks: tuple[str, ...] = ()
@@ -68,7 +68,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     if _has_encrypted_name(file):
         raise _reject_encrypted(file)
-    document = Document(raw, file, wide=True)
+    document = Document(raw, file, allow_utf16=True)
     is_json = document.text.lstrip().startswith(("{", "["))
     accounts = _read_json(document) if is_json else _read_urls(document)
     found_values: list[FoundValue] = []
@@ -77,9 +77,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         if has_surrogate(account.issuer + account.account + account.note):
             raise CorruptError(f"{file}: an account's name or note is not valid Unicode (unpaired surrogate)")
         try:
-            url, origin = account.read().write_url(account.issuer, account.account), account.origin
+            url, origin = account.read().to_url(account.issuer, account.account), account.origin
         except CorruptError as error:
-            url, origin = _UNREAD, account.origin or ValueOrigin(error.message, is_external=False)
+            url, origin = _SKIPPED_SEED_TEXT, account.origin or ValueOrigin(error.message, is_external=False)
         found_values.append(
             FoundValue(join_key_path((*path, "otp")), url, remarks=account.remarks, secret=True, origin=origin)
         )
@@ -141,10 +141,10 @@ def _read_urls(document: Document) -> list[_Account]:
             document.reject_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
     seen = Counter(batch for batch, _ in {(each.batch, each.part) for each in transfers.values()})
     for transfer in transfers.values():
-        missing = f"the file has only {seen[transfer.batch]} of this export's {transfer.parts} QR codes"
-        remarks = (missing,) if seen[transfer.batch] < transfer.parts else ()
+        missing = f"the file has only {seen[transfer.batch]} of this export's {transfer.part_count} QR codes"
+        remarks = (missing,) if seen[transfer.batch] < transfer.part_count else ()
         accounts += [
-            _Account(issuer, account, partial(OneTimeCodes.build, secret, **settings), remarks=remarks)
+            _Account(issuer, account, partial(Totp.build, secret, **settings), remarks=remarks)
             for issuer, account, secret, settings in transfer.accounts
         ]
     return accounts
@@ -153,7 +153,7 @@ def _read_urls(document: Document) -> list[_Account]:
 def _read_url(text: str) -> _Account:
     url = split_url(text)
     if "codedisplay" not in url.parameters:
-        return _Account(url.issuer, url.account, url.read_codes)
+        return _Account(url.issuer, url.account, url.to_totp)
     try:
         display = json.loads(url.parameters["codedisplay"])  # Ente Auth's own settings
     except RecursionError:
@@ -161,7 +161,7 @@ def _read_url(text: str) -> _Account:
     if url.kind == "totp" and url.issuer.lower() == "steam":  # whatever the number of digits
         url = url._replace(kind="steam")
     is_trashed = isinstance(display, dict) and display.get("trashed") is True
-    return _Account(url.issuer, url.account, url.read_codes, get_str(display, "note"), _TRASHED if is_trashed else None)
+    return _Account(url.issuer, url.account, url.to_totp, get_str(display, "note"), _TRASHED if is_trashed else None)
 
 
 # --- JSON ---------------------------------------------------------------------------------------
@@ -210,31 +210,31 @@ def _list_layouts(root: Any) -> Iterator[tuple[Callable[[Any], _Account], list[A
     yield _read_andotp, top, has("secret", "digits", "type", "label")
 
 
-def _defer_codes(secret: bytes, settings: Any, *members: str) -> Callable[[], OneTimeCodes]:
+def _make_totp_reader(secret: bytes, settings: Any, *members: str) -> Callable[[], Totp]:
     """Reads the codes, given the members that hold their kind, digits, period and algorithm."""
     kind, digits, period, algorithm = (get_str(settings, member) for member in members)
-    return partial(OneTimeCodes.build, secret, kind=kind, digits=digits, period=period, algorithm=algorithm)
+    return partial(Totp.build, secret, kind=kind, digits=digits, period=period, algorithm=algorithm)
 
 
 def _read_aegis(item: Any) -> _Account:
     info = get_dict(item, "info") | {"type": get_str(item, "type")}
-    codes = _defer_codes(decode_seed(get_str(info, "secret")), info, "type", "digits", "period", "algo")
+    codes = _make_totp_reader(decode_seed(get_str(info, "secret")), info, "type", "digits", "period", "algo")
     return _Account(get_str(item, "issuer"), get_str(item, "name"), codes, get_str(item, "note"))
 
 
 def _read_2fas(item: Any) -> _Account:
     otp = get_dict(item, "otp")
-    codes = _defer_codes(decode_seed(get_str(item, "secret")), otp, "tokenType", "digits", "period", "algorithm")
+    codes = _make_totp_reader(decode_seed(get_str(item, "secret")), otp, "tokenType", "digits", "period", "algorithm")
     return _Account(get_str(item, "name") or get_str(otp, "issuer"), get_str(otp, "account"), codes)
 
 
 def _read_andotp(item: Any) -> _Account:
-    codes = _defer_codes(decode_seed(get_str(item, "secret")), item, "type", "digits", "period", "algorithm")
+    codes = _make_totp_reader(decode_seed(get_str(item, "secret")), item, "type", "digits", "period", "algorithm")
     return _Account(*split_label(get_str(item, "label"), get_str(item, "issuer")), codes)
 
 
 def _read_raivo(item: Any) -> _Account:
-    codes = _defer_codes(decode_seed(get_str(item, "secret")), item, "kind", "digits", "timer", "algorithm")
+    codes = _make_totp_reader(decode_seed(get_str(item, "secret")), item, "kind", "digits", "timer", "algorithm")
     return _Account(get_str(item, "issuer"), get_str(item, "account"), codes)
 
 
@@ -245,12 +245,14 @@ def _read_freeotp(item: Any) -> _Account:
         secret = b""
     issuer = get_str(item, "issuerExt") or get_str(item, "issuerInt")
     settings = item | {"type": "steam"} if issuer == "Steam" and get_str(item, "type") == "TOTP" else item
-    return _Account(issuer, get_str(item, "label"), _defer_codes(secret, settings, "type", "digits", "period", "algo"))
+    return _Account(
+        issuer, get_str(item, "label"), _make_totp_reader(secret, settings, "type", "digits", "period", "algo")
+    )
 
 
 def _read_stratum(item: Any) -> _Account:
     codes = partial(
-        OneTimeCodes.build,
+        Totp.build,
         decode_seed(get_str(item, "Secret")),
         kind=_STRATUM_KINDS.get(get_str(item, "Type"), "unknown"),
         digits=get_str(item, "Digits"),
@@ -266,7 +268,7 @@ def _read_proton(item: Any) -> _Account:
     try:
         url = split_url(uri)
     except CorruptError:  # steam://SEED has no label
-        return _Account("", get_str(content, "name"), partial(OneTimeCodes.read, uri), get_str(item, "note"))
+        return _Account("", get_str(content, "name"), partial(Totp.parse, uri), get_str(item, "note"))
     if get_str(content, "entry_type") == "Steam":
         url = url._replace(kind="steam")
-    return _Account(url.issuer, get_str(content, "name") or url.account, url.read_codes, get_str(item, "note"))
+    return _Account(url.issuer, get_str(content, "name") or url.account, url.to_totp, get_str(item, "note"))

@@ -13,8 +13,8 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import describe_indirect_value, mask_substitutions
-from ..detection.marked_pattern import MarkedPattern
-from ..detection.names import classify_name, explains_random_value, is_ordinary_value, is_setting
+from ..detection.marked_pattern import LazyPattern
+from ..detection.names import classify_name, is_ordinary_value, is_setting, name_implies_random_value
 from ..detection.placeholders import is_placeholder
 from ..detection.tokens import TokenKind, identify_token
 from ..model.named_tuple import NamedTuple
@@ -25,44 +25,42 @@ if TYPE_CHECKING:
     from .found import FoundValue
 
 # Variables that a bundler copies into web pages, so that they are public whatever their names are.
-_PUBLIC_PREFIX: Final = MarkedPattern(
+_PUBLIC_PREFIX: Final = LazyPattern(
     r"(?:NEXT_PUBLIC|NUXT_PUBLIC|EXPO_PUBLIC|REACT_APP|REACT_NATIVE|VITE|VUE_APP|GATSBY|PUBLIC|NG_APP|STORYBOOK|PARCEL"
     r"|SNOWPACK_PUBLIC|RSBUILD_PUBLIC|FARM|POI_APP|PREACT_APP)_[A-Za-z0-9_]+",
     ("PUBLIC_", "_APP_", "REACT_NATIVE_", "VITE_", "GATSBY_", "STORYBOOK_", "PARCEL_", "FARM_"),
 )
 _PUBLIC_SHAPES: Final = frozenset({"Google API key", "JSON Web Token"})  # that their issuers mean to be published
-_PUBLIC_VALUE: Final = MarkedPattern(
+_PUBLIC_VALUE: Final = LazyPattern(
     r"(?s)-----BEGIN (?:[A-Z0-9]{2,10} ){0,2}(?:PUBLIC KEY(?: BLOCK)?|CERTIFICATE(?: REQUEST)?|X509 CRL)-----.*"
     r"|(?:ssh-(?:rsa|dss|ed25519)|ecdsa-sha2-[a-z0-9-]+|sk-[a-z0-9-]+@openssh\.com) AAAA[A-Za-z0-9+/=]+.*"
     r"|pk[._](?:live|test)?[._]?[A-Za-z0-9_.-]{10,}|age1[a-z0-9]{58}",
     ("-----BEGIN ", " AAAA", "pk", "age1"),
 )
 
-_PASSWORD_IN_URL: Final = MarkedPattern(
-    r"[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s/?#:@]{0,256}:([^\s/@]{0,256})@", "://", "@"
-)
-_CODE_URL_ACCOUNT: Final = MarkedPattern(
+_PASSWORD_IN_URL: Final = LazyPattern(r"[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s/?#:@]{0,256}:([^\s/@]{0,256})@", "://", "@")
+_URL_PASSWORD_TEMPLATE: Final = LazyPattern(
     r"[A-Za-z][A-Za-z0-9+.-]{1,20}://[^\s/?#:@]{0,256}:(\$\{?[A-Z_]|<|\*\*)", (":$", ":<", ":**")
 )
 
 # Passwords within a value: a connection string, a query, a header, an option of a command, JSON.
-_INSIDE_NAMES: Final = (
+_EMBEDDED_NAMES: Final = (
     r"(?:[a-z0-9_-]{1,40})?(?:password|passwd|pwd|passphrase|secret|token|requirepass|accountkey|sharedaccesskey|sharedsecretkey"
     r"|sharedaccesssignature|access[-_]?key|secret[-_]?key|api[-_]?key|private[-_]?key|client[-_]?secret)"
 )
-_INSIDE_MARKS: Final = ("pass", "pwd", "secret", "token", "key", "signature")
+_EMBEDDED_MARKS: Final = ("pass", "pwd", "secret", "token", "key", "signature")
 _EMBEDDED_PATTERNS: Final = (
     (
         "connection string",
-        MarkedPattern(
-            rf"(?i)(?:^|[;,\s?&]){_INSIDE_NAMES}\s{{0,3}}=\s{{0,3}}(?:'([^']+)'|\"([^\"]+)\"|([^\s;,&'\"]+))",
+        LazyPattern(
+            rf"(?i)(?:^|[;,\s?&]){_EMBEDDED_NAMES}\s{{0,3}}=\s{{0,3}}(?:'([^']+)'|\"([^\"]+)\"|([^\s;,&'\"]+))",
             "=",
-            _INSIDE_MARKS,
+            _EMBEDDED_MARKS,
         ),
     ),
     (  # without a scheme: Go's drivers for MySQL and Snowflake, and Oracle's clients
         "connection string",
-        MarkedPattern(
+        LazyPattern(
             r"\A(?:[\w.-]{1,64}:(?!//)(\S{1,256})@(?!v?[0-9]+(?:\.[0-9]+){0,2}/)"  # not a package's version
             r"(?:[a-z][\w-]{1,30}\([^\s()]{0,300}\)|[\w.-]{0,253}(?::[0-9]{1,5})?)/"
             r"|(?:jdbc:oracle:[a-z]{3,4}:)?\w{1,64}/([^\s/@]{1,256})@(?://)?[\w.-]{1,253}:[0-9]{2,5}[:/])",
@@ -71,11 +69,11 @@ _EMBEDDED_PATTERNS: Final = (
     ),
     (  # IFTTT; the word says what follows, so the key need not look random
         "URL with a key",
-        MarkedPattern(r"\Ahttps?://[^\s?#]{1,300}/(?:api[_-]?)?key/([A-Za-z0-9]{16,200})(?![^/?#])", "://", "key/"),
+        LazyPattern(r"\Ahttps?://[^\s?#]{1,300}/(?:api[_-]?)?key/([A-Za-z0-9]{16,200})(?![^/?#])", "://", "key/"),
     ),
     (
         "signed URL",
-        MarkedPattern(
+        LazyPattern(
             r"(?i)://\S{1,1000}[?&](?:sig|signature|x-amz-signature|key)=([A-Za-z0-9%+/=_-]{16,})",
             "://",
             ("sig=", "signature=", "key="),
@@ -83,7 +81,7 @@ _EMBEDDED_PATTERNS: Final = (
     ),
     (
         "header",
-        MarkedPattern(
+        LazyPattern(
             r"(?i)(?:[a-z-]{1,40}: {0,3})?(?:bearer|basic|token|apikey) {1,3}(?=\S*[0-9=])([A-Za-z0-9+/=_.~-]{8,})"
             r"['\"]?\Z",
             ("bearer ", "basic ", "token ", "apikey "),
@@ -91,11 +89,11 @@ _EMBEDDED_PATTERNS: Final = (
     ),
     (
         "option of a command",
-        MarkedPattern(rf"(?i)(?:^|\s)--?{_INSIDE_NAMES}[=\s]([^\s-]\S*)", "-", _INSIDE_MARKS),
+        LazyPattern(rf"(?i)(?:^|\s)--?{_EMBEDDED_NAMES}[=\s]([^\s-]\S*)", "-", _EMBEDDED_MARKS),
     ),
     (
         "header",
-        MarkedPattern(
+        LazyPattern(
             r"(?i)['\"\s](?:[a-z]{1,20}-){0,3}(?:authorization|key|token|secret|password): {0,3}(?:[a-z]{1,12} )?"
             r"(?=\S*[0-9=])([A-Za-z0-9+/=_.~-]{8,})['\"]",
             ("authorization:", "key:", "token:", "secret:", "password:"),
@@ -103,39 +101,39 @@ _EMBEDDED_PATTERNS: Final = (
     ),
     (  # docker's file
         "JSON with a login",
-        MarkedPattern(r"\"auth\"\s{0,3}:\s{0,3}\"([A-Za-z0-9+/]{6,}={0,2})\"", '"auth"'),
+        LazyPattern(r"\"auth\"\s{0,3}:\s{0,3}\"([A-Za-z0-9+/]{6,}={0,2})\"", '"auth"'),
     ),
     (  # Microsoft Teams
         "webhook",
-        MarkedPattern(r"https://\S{0,200}webhook\S{0,300}/([0-9a-f]{32})(?:/|\Z)", "webhook"),
+        LazyPattern(r"https://\S{0,200}webhook\S{0,300}/([0-9a-f]{32})(?:/|\Z)", "webhook"),
     ),
     (
         "JSON with a secret",
-        MarkedPattern(
-            rf"(?i)[\"']{_INSIDE_NAMES}[\"']\s{{0,3}}:\s{{0,3}}[\"']([^\"']+)[\"']",
+        LazyPattern(
+            rf"(?i)[\"']{_EMBEDDED_NAMES}[\"']\s{{0,3}}:\s{{0,3}}[\"']([^\"']+)[\"']",
             ":",
             ("'", '"'),
-            _INSIDE_MARKS,
+            _EMBEDDED_MARKS,
         ),
     ),
 )
-_URL_PASSWORD: Final = MarkedPattern(
+_URL_PASSWORD: Final = LazyPattern(
     r"[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s/:@]{0,256}:(?![0-9]{1,5}(?:[/?#]|\Z))[^\s@]{1,512}@[^\s/@]{1,253}",
     "://",
     "@",
 )
-_URL_USER: Final = MarkedPattern(r"https?://([A-Za-z0-9_.~%-]{16,256}):?@[^\s/@]{1,253}", "://", "@")
+_URL_USER: Final = LazyPattern(r"https?://([A-Za-z0-9_.~%-]{16,256}):?@[^\s/@]{1,253}", "://", "@")
 # A key as the last part of a path, on a foreign host: the URL alone gives access to the account.
 _EXTERNAL_HOST: Final = (
     r"(?i)(?:https?|wss?)://(?![^/]*(?:localhost|\.(?:local|internal|lan|test)|example\.(?:com|org|net)|[0-9.]+)(?::[0-9]+)?/)"
     r"[^\s/?#@]{3,253}"
 )
-_URL_PATH: Final = MarkedPattern(
+_URL_PATH: Final = LazyPattern(
     rf"{_EXTERNAL_HOST}(?P<before>(?:/[^\s/?#]{{1,200}}){{0,8}})/(?<!/d/)(?<!/commit/)(?<!/tree/)(?<!/blob/)(?<!/raw/)(?P<key>[A-Za-z0-9_-]{{16,200}})/?",
     "://",
 )
 # Or at its beginning, or after a telling word: conda's channels, PagerDuty's hooks, Google's calendars.
-_KEY_IN_PATH: Final = MarkedPattern(
+_KEY_IN_PATH: Final = LazyPattern(
     rf"{_EXTERNAL_HOST}/(?:"
     r"(?:(?:v[0-9]/)?|(?:[^\s?#]{0,300}/)?(?:t|key|token|integrations?|hooks?)/)(?P<key>[A-Za-z0-9_-]{16,200})(?:/[^\s/?#.]{1,60}){1,4}/?"
     r"|[^\s?#]{0,300}/private-(?P<calendar>[0-9a-f]{32})/[a-z]+\.ics)",
@@ -143,21 +141,21 @@ _KEY_IN_PATH: Final = MarkedPattern(
 )
 # On any host, also one's own: the path after a word that marks a webhook or a heartbeat, or the part after "key".
 _HOOK_WORDS: Final = r"(?:[a-z]{1,12}[_-]?)?hooks?(?:-test)?|triggers?|(?:hc-)?ping|push|heartbeat"
-_HOOK_URL: Final = MarkedPattern(
+_HOOK_URL: Final = LazyPattern(
     rf"(?i)https?://(?:(?:{_HOOK_WORDS})\.[^\s/?#]{{1,253}}|[^\s?#]{{1,300}}?/(?:{_HOOK_WORDS}))/([^\s?#]{{16,600}})"
     r"|https?://[^\s?#]{1,300}/(?:key|token)/([^\s/?#]{16,200})",
     "://",
     ("hook", "trigger", "ping", "push", "heartbeat", "/key/", "/token/"),
 )
-_PATH_KEY: Final = MarkedPattern(r"[A-Za-z0-9_=-]{16,200}")
-_ONE_PIECE: Final = MarkedPattern(r"[A-Za-z0-9+/=_-]{20,4096}")
-_UNBROKEN: Final = MarkedPattern(r"(?=[A-Za-z]{0,19}[0-9])(?=[0-9]{0,19}[A-Za-z])[A-Za-z0-9]{20}")
+_PATH_KEY: Final = LazyPattern(r"[A-Za-z0-9_=-]{16,200}")
+_ONE_PIECE: Final = LazyPattern(r"[A-Za-z0-9+/=_-]{20,4096}")
+_UNBROKEN: Final = LazyPattern(r"(?=[A-Za-z]{0,19}[0-9])(?=[0-9]{0,19}[A-Za-z])[A-Za-z0-9]{20}")
 _HOST: Final = r"(?<=://)(?:([^\s/]*)@)?[^\s/?#]*|[A-Za-z0-9.-]{1,200}\.(?:com|org|net|io|co|dev|app|cloud)\b"
-_COMMIT: Final = MarkedPattern(r"[0-9a-f]{40}")
-_OPAQUE: Final = MarkedPattern(r"[A-Za-z0-9+/=_.~!@#$%^&*-]{16,4096}")
+_COMMIT: Final = LazyPattern(r"[0-9a-f]{40}")
+_OPAQUE: Final = LazyPattern(r"[A-Za-z0-9+/=_.~!@#$%^&*-]{16,4096}")
 
 # Identifiers of AWS and Stripe; names of models, branches and options: words, numbers, and marks between them.
-_IDENTIFIER: Final = MarkedPattern(
+_IDENTIFIER: Final = LazyPattern(
     r"[a-z]{1,9}-(?:[0-9a-f]{8}|[0-9a-f]{17})|(?:acct|cus|plan|pm|price|prod|sub)_[A-Za-z0-9]{8,64}"
     r"|(?:[^A-Za-z0-9]{0,2}(?:[A-Za-z]{1,14}[0-9]{0,4}|[0-9]{1,8}[A-Za-z]{0,3})(?![A-Za-z0-9])){2,64}"
 )
@@ -168,14 +166,14 @@ _HEX_BITS: Final = 3.0
 _MIXED_BITS: Final = 3.5
 
 # Members that hold secrets under the names of services: `api_keys.openai`, composer's `bearer."example.org"`.
-_CONTAINER: Final = MarkedPattern(
+_CONTAINER: Final = LazyPattern(
     r"(?i)(.{0,500}(?:[a-z][_-]?keys|bearer|tokens?|passwords?|secrets?))(?:\.\"[^\"]+\"|\.[^.\"]+)\Z", "."
 )
 
 _MAX_FIELDS: Final = 2000  # that are judged in one JSON value
 _SPACE: Final = string.whitespace  # ASCII's, as in the patterns of `detection.tokens`
 _SWITCHES: Final = ("true", "false", "yes", "no", "on", "off")
-PLACEHOLDER: Final = "a placeholder"  # `Judgement.why_not` of one
+PLACEHOLDER: Final = "a placeholder"  # `Judgement.exclusion_reason` of one
 CONFIGURATION: Final = "configuration"  # and of a setting
 
 
@@ -196,7 +194,8 @@ class Judgement(NamedTuple):
 
     Attributes:
         suspicion: why it is probably a secret; ``None`` if it is not.
-        why_not: a few words for what it is instead: ``configuration``, ``a placeholder``, ``a reference of …``; empty
+        exclusion_reason: a few words for what it is instead: ``configuration``, ``a placeholder``, ``a reference of
+        …``; empty
             for what is probably a secret.
         must_stay: whether it must stay in its place, because a program that reads it replaces it by something else.
 
@@ -204,7 +203,7 @@ class Judgement(NamedTuple):
     """
 
     suspicion: Suspicion | None
-    why_not: str = ""
+    exclusion_reason: str = ""
     must_stay: bool = False
 
 
@@ -219,7 +218,9 @@ def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
     judgement = judge_value(found.label or found.key, found.value, secret=found.secret, example=example)
     if found.origin is None:
         return judgement
-    return Judgement(None if found.origin.is_external else judgement.suspicion, found.origin.what, must_stay=True)
+    return Judgement(
+        None if found.origin.is_external else judgement.suspicion, found.origin.description, must_stay=True
+    )
 
 
 def find_suspicion(key: str, value: str) -> Suspicion | None:
@@ -234,7 +235,7 @@ def find_suspicion(key: str, value: str) -> Suspicion | None:
     token = identify_token(text)
     suspicion = _find_suspicion(key, text, token)
     # last, because the expression for placeholders is the largest
-    return None if suspicion is None or _is_stand_in(text, token) else suspicion
+    return None if suspicion is None or _is_reference_or_placeholder(text, token) else suspicion
 
 
 def judge_value(key: str, value: str, *, secret: bool | None = None, example: bool = False) -> Judgement:
@@ -256,7 +257,7 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
     token = identify_token(text)
     if secret is not None and not example and (secret or token is not None):
         return Judgement(Suspicion("the file's format" if token is None else token.name, token))
-    if _is_stand_in(text, token, example=example):
+    if _is_reference_or_placeholder(text, token, example=example):
         is_switch = text.lower() in _SWITCHES and not classify_name(key, text)
         return Judgement(None, CONFIGURATION if is_switch else PLACEHOLDER)
     if secret is not None:
@@ -270,7 +271,7 @@ def is_literal_value(key: str, value: str) -> bool:
     .. versionadded:: 1.4
     """
     judgement = judge_value(key, value)
-    return not judgement.must_stay and judgement.why_not not in ("empty", PLACEHOLDER)
+    return not judgement.must_stay and judgement.exclusion_reason not in ("empty", PLACEHOLDER)
 
 
 def rate_randomness(value: str) -> Appearance:
@@ -286,7 +287,7 @@ def rate_randomness(value: str) -> Appearance:
     parts = [part for part in re.split(r"[\s,;:'\"]+|[/?&=]" if "://" in value else r"[\s,;:'\"]+", text) if part]
     return max(
         (Appearance.RANDOM if _UNBROKEN.search(part) else classify_value(part) for part in parts),
-        default=Appearance.NOTHING,
+        default=Appearance.NOT_SECRET,
     )
 
 
@@ -328,7 +329,7 @@ def _check_name_and_randomness(key: str, text: str) -> str | None:
         return None if is_setting(text) else "name"
     if is_named is None:
         return "random" if _is_random(text) else None
-    if not _ONE_PIECE.fullmatch(text) or explains_random_value(key):
+    if not _ONE_PIECE.fullmatch(text) or name_implies_random_value(key):
         return None
     from ..detection.heuristics import Appearance, classify_value
 
@@ -365,13 +366,13 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
     """Each text in the place of a password among the options of known commands, and its position."""
     if not any(character.isspace() for character in text):
         return
-    from ..detection.known_positions import COMMANDS
+    from ..detection.known_positions import COMMAND_POSITIONS
     from ..detection.position import find_mark_ends
 
     data = text.encode("latin-1", "replace")
-    for command in COMMANDS:
+    for command in COMMAND_POSITIONS:
         for end in find_mark_ends(command.marks, data):
-            for at, value in command.values(data, end):
+            for at, value in command.iter_candidates(data, end):
                 yield at, value.decode("latin-1")
 
 
@@ -380,9 +381,9 @@ def is_public_name(key: str) -> bool:
     return _PUBLIC_PREFIX.fullmatch(key.rpartition(".")[2]) is not None
 
 
-def _is_stand_in(text: str, token: TokenKind | None, *, example: bool = False) -> bool:
+def _is_reference_or_placeholder(text: str, token: TokenKind | None, *, example: bool = False) -> bool:
     """Whether this is a reference to an entry, or a placeholder."""
-    if is_reference(text) or is_placeholder(text, example=example) or _CODE_URL_ACCOUNT.match(text):
+    if is_reference(text) or is_placeholder(text, example=example) or _URL_PASSWORD_TEMPLATE.match(text):
         return True
     if token is not None and set(text[-16:]) <= set("xX*."):
         return True  # ghp_xxxxxxxx
@@ -396,7 +397,7 @@ def _find_embedded_secret(text: str) -> str | None:
     """The kind of text that has a password within the value; ``None`` if there is none."""
     if len(text) > 20_000:
         return None
-    for what, value in _values_inside(mask_substitutions(text)):
+    for what, value in _iter_embedded_values(mask_substitutions(text)):
         if not is_placeholder(value) and describe_indirect_value(value) is None:
             return what
     if next(find_command_passwords(text), None) is not None:
@@ -431,7 +432,7 @@ def _has_key_in_path(text: str) -> bool:
     return path is not None and _is_random(path["key"] or path["calendar"])
 
 
-def _values_inside(text: str) -> Iterator[tuple[str, str]]:
+def _iter_embedded_values(text: str) -> Iterator[tuple[str, str]]:
     """Yield each possible password embedded in a value, with the kind of text that surrounds it."""
     for what, pattern in _EMBEDDED_PATTERNS:
         for found in pattern.finditer(text):
@@ -444,7 +445,7 @@ def _substitutes_secret(text: str) -> bool:
     """Whether a shell puts a secret into this command: ``mysql --password="$(cat FILE)"``."""
     if len(text) > 20_000 or (command := mask_substitutions(text)) == text:
         return False
-    places = (*_values_inside(command), *_values_in_commands(command))
+    places = (*_iter_embedded_values(command), *_values_in_commands(command))
     return any(describe_indirect_value(value.strip("'\"")) is not None for _, value in places)
 
 

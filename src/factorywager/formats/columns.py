@@ -56,7 +56,9 @@ _COLUMN_WORDS: Final = _words(
 )
 # Only these may precede "password" where the header row is still in doubt: `MyPassword` is more likely a value.
 _QUALIFIERS: Final = _words("admin current initial master new old previous root temp temporary wifi")
-_QUESTIONS: Final = _words("has is no use uses needs require requires change reset show")  # `HasPassword` is a switch
+_BOOLEAN_PREFIXES: Final = _words(
+    "has is no use uses needs require requires change reset show"
+)  # `HasPassword` is a switch
 # 1Password 7 adds to the names of fields: `PIN(telephonePin)` on macOS, `2: PIN` on Windows.
 _DECORATION: Final = re.compile(r"(?<=\S)\(\w+\)\Z|\A(?:\S+ )?[0-9]+: ")
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+|[^\sA-Za-z0-9_.:/()-]+")
@@ -73,7 +75,7 @@ _FOREIGN_TITLES: Final = _names(
     "название,имя,名称,名前,タイトル,サイト名,이름"
 )
 _LABELS: Final = _names("label,group title,entry name,item name,site name,password name,secret name,account name")
-_NO_NAMES: Final = _names("access key id")  # AWS's lists of keys have nothing else beside the secret
+_NON_TITLE_COLUMNS: Final = _names("access key id")  # AWS's lists of keys have nothing else beside the secret
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)(?:[/?#].*)?", re.DOTALL)
 
 
@@ -94,7 +96,7 @@ def _is_password_column(name: str, *, is_header: bool) -> bool:
     """Like `is_password_name`, but also ``CurrentPassword``, and in a known header row ``base station password``."""
     name = strip_decoration(name)
     *before, last = [word.lower() for word in _WORD.findall(name)] or [""]
-    is_qualified = _QUESTIONS.isdisjoint(before) if is_header else _QUALIFIERS.issuperset(before)
+    is_qualified = _BOOLEAN_PREFIXES.isdisjoint(before) if is_header else _QUALIFIERS.issuperset(before)
     return is_password_name(name) or (
         last in ("password", "passphrase", "pwd") and is_qualified and looks_like_name(name)
     )
@@ -136,25 +138,25 @@ class Columns(NamedTuple):
         passwords: the password columns.
         password_metadata: columns that only describe a password, such as the name of its form field.
         title: the column that names the rows, if any.
-        first: the column that names a row that has neither a title nor a site.
+        fallback_title: the column that names a row that has neither a title nor a site.
     """
 
     names: Sequence[str]
     passwords: frozenset[int]
     password_metadata: frozenset[int]
     title: int | None
-    first: int | None
+    fallback_title: int | None
 
-    def row(self, cells: Sequence[str]) -> tuple[str, int | None]:
+    def find_row_title(self, cells: Sequence[str]) -> tuple[str, int | None]:
         """The name of a row, and the column that it stands in."""
         if self.title is not None and self.title < len(cells) and cells[self.title].strip():
             return cells[self.title], self.title
         for column, text in enumerate(cells):
             if column not in self.passwords and (site := _SITE.fullmatch(text.strip())) is not None:
                 return site["host"], column
-        if self.title is not None or self.first is None or self.first >= len(cells):
+        if self.title is not None or self.fallback_title is None or self.fallback_title >= len(cells):
             return "", self.title
-        return cells[self.first].strip(), self.first
+        return cells[self.fallback_title].strip(), self.fallback_title
 
 
 def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Columns:
@@ -198,7 +200,8 @@ def _find_first_plain_column(names: Sequence[str], passwords: frozenset[int]) ->
         (
             at
             for at, name in enumerate(names)
-            if at not in passwords and not (name in _VALUES or fold_name(name) in _NO_NAMES or says_secret(name, ""))
+            if at not in passwords
+            and not (name in _VALUES or fold_name(name) in _NON_TITLE_COLUMNS or says_secret(name, ""))
         ),
         None,
     )

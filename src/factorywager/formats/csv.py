@@ -22,7 +22,15 @@ from .columns import (
 )
 from .document import Document, KeyPath, check_value_limits, drop_unsafe_slots, join_key_path
 from .found import FoundValue
-from .items import CARDS, SEEDS, add_accounts_to_titles, find_account, fold_label, list_secret_labels, mark_seed
+from .items import (
+    CARD_LABELS,
+    SEED_LABELS,
+    add_accounts_to_titles,
+    find_account,
+    fold_label,
+    list_secret_labels,
+    mark_seed,
+)
 from .nested import make_unique_paths
 from .table import Cell, Layout, preview_table, resolve_layout
 
@@ -36,10 +44,12 @@ _KEEPASS_COLUMNS: Final = ("Account", "Login Name", "Password", "Web Site", "Com
 _HINT: Final = (
     "specify the password column by name (column=NAME) or number (column=3), or add a header row such as name,password"
 )
-_SPACED: Final = "the value starts or ends with a space, which is stored as part of it"
-_UNESCAPED: Final = "the file escapes backslashes, so each pair of them is read as one"
-_DOUBLED: Final = "the backslashes are stored as written, but KeePass doubles them in its exports; check this value"
-_ENCODED: Final = "the file was saved from a web page, so &amp; is read as &"
+_PADDED_REMARK: Final = "the value starts or ends with a space, which is stored as part of it"
+_UNESCAPED_REMARK: Final = "the file escapes backslashes, so each pair of them is read as one"
+_DOUBLED_BACKSLASH_REMARK: Final = (
+    "the backslashes are stored as written, but KeePass doubles them in its exports; check this value"
+)
+_HTML_ENTITY_REMARK: Final = "the file was saved from a web page, so &amp; is read as &"
 
 
 def recognizes(file: str) -> bool:
@@ -56,21 +66,21 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     Raises:
         CorruptError: `csv` cannot read it, or nothing names the columns.
     """
-    document = Document(raw, file, wide=True)
+    document = Document(raw, file, allow_utf16=True)
     values = list(_values(document, chosen))
     found_values = [
         FoundValue(
             join_key_path(value.path),
             value.field.text,
-            document.line(value.field.begin),
-            (document.place(value.field.begin, value.field.end, value.write),),
+            document.line_number_at(value.field.begin),
+            (document.make_slot(value.field.begin, value.field.end, value.write),),
             value.remarks,
             value.secret,
         )
         for value in values
     ]
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
-    if any(value.secret for value in values) or not (SEEDS | CARDS).isdisjoint(labels):
+    if any(value.secret for value in values) or not (SEED_LABELS | CARD_LABELS).isdisjoint(labels):
         secrets = list_secret_labels(labels)
         found_values = [
             _mark_item_field(found, label) if label in secrets else found
@@ -86,12 +96,14 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
 def _mark_item_field(found: FoundValue, label: str) -> FoundValue:
     if found.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
         return found
-    return mark_seed(found) if label in SEEDS else found._replace(secret=True)
+    return mark_seed(found) if label in SEED_LABELS else found._replace(secret=True)
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {join_key_path(value.path): value.field.text for value in _values(Document(raw, file, wide=True), chosen)}
+    return {
+        join_key_path(value.path): value.field.text for value in _values(Document(raw, file, allow_utf16=True), chosen)
+    }
 
 
 def has_header(text: str) -> bool:
@@ -132,7 +144,9 @@ def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     is_keepass = table.columns is not None and set(table.columns.names).issuperset(_KEEPASS_COLUMNS)
     is_escaped = is_keepass and f'"{_KEEPASS_COLUMNS[1]}"' in document.text  # a spreadsheet drops these quotes
     layout, rows = resolve_layout(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
-    backslash_remarks = (_UNESCAPED,) if layout.is_escaped else (_DOUBLED,) if is_keepass else ()
+    backslash_remarks = (
+        (_UNESCAPED_REMARK,) if layout.is_escaped else (_DOUBLED_BACKSLASH_REMARK,) if is_keepass else ()
+    )
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
     cells = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
@@ -187,7 +201,7 @@ def _iter_column_cells(
     rows: Sequence[Sequence[Cell]], columns: Columns
 ) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
     names = make_unique_paths(columns.names)
-    titles = [columns.row([field.text for field in row]) for row in rows]
+    titles = [columns.find_row_title([field.text for field in row]) for row in rows]
     for title, (_, title_column), row in zip(
         make_unique_paths(title for title, _ in titles), titles, rows, strict=True
     ):
@@ -215,13 +229,13 @@ def _split_cell(
     inner = written[1:-1] if is_quoted else written
     labelled = parse_labelled_lines(inner) if secret is None and ":" in inner else []
     if not labelled:
-        remarks = (_SPACED,) if secret and field.text != field.text.strip(" ") else ()
+        remarks = (_PADDED_REMARK,) if secret and field.text != field.text.strip(" ") else ()
         yield _Value(path, field, layout.writer(is_quoted=is_quoted), secret, remarks)
         return
     for name, each in zip(make_unique_paths(each.label for each in labelled), labelled, strict=True):
         part = inner[each.begin : each.end]
         begin = field.begin + is_quoted + each.begin
-        cell = Cell(layout.read(part) if is_quoted else part, begin, begin + len(part))
+        cell = Cell(layout.unescape(part) if is_quoted else part, begin, begin + len(part))
         yield _Value((*path, *name), cell, layout.line_writer(is_quoted=is_quoted), each.secret or None)
 
 
@@ -238,5 +252,5 @@ def _unescape_html(value: _Value) -> _Value:
     return value._replace(
         field=value.field._replace(text=text),
         write=lambda new: value.write(escape(new, quote=False)),
-        remarks=(*value.remarks, _ENCODED),
+        remarks=(*value.remarks, _HTML_ENTITY_REMARK),
     )

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from . import json
-from .document import Document, drop_unsafe_slots, without_places
+from .document import Document, drop_unsafe_slots, mark_unrewritable
 from .found import FoundValue, Slot, path_ends_with
 from .manifests import decode_base64_text, make_base64_writer
 
@@ -56,11 +56,11 @@ def _decode_found(found: FoundValue, auth: re.Pattern[str]) -> FoundValue:
         return found._replace(secret=True) if found.key.endswith(_SECRETS) else found
     account = decode_auth(found.value)
     if account is None:  # docker would reject the whole file for any other text there
-        return without_places(found) if found.value else found
+        return mark_unrewritable(found) if found.value else found
     user, password = account
-    places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found.places)
+    places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found.slots)
     remark = "decoded from the base64 user:password pair in the file"
-    return found._replace(value=password, places=places, remarks=(*found.remarks, remark), secret=True)
+    return found._replace(value=password, slots=places, remarks=(*found.remarks, remark), secret=True)
 
 
 def _writer(user: str, write: Callable[[str], bytes]) -> Callable[[str], bytes]:

@@ -26,8 +26,8 @@ _MAX_RETRY_BYTES: Final = (
     4 << 20
 )  # the most bytes that `drop_unsafe_slots` reads again to find the values that have no place
 
-OTHERS_STAY: Final = "duplicate lines with different values are not stored and stay in the file"
-NO_PLACE: Final = "the value cannot be replaced without changing other parts of the file"
+DUPLICATES_STAY_REMARK: Final = "duplicate lines with different values are not stored and stay in the file"
+UNREWRITABLE_REMARK: Final = "the value cannot be replaced without changing other parts of the file"
 
 KeyPath: TypeAlias = tuple[str | int, ...]  # into nested values: names and numbers
 T = TypeVar("T")
@@ -48,10 +48,10 @@ _STRIP_MARK: Final = (
     "remove the byte-order mark, for example with: perl -pi -e 's/^\\xef\\xbb\\xbf//' FILE"  # BSD sed has no \x
 )
 REMOVE_BOM_HINT: Final = f"{_NOTEPAD} (not UTF-8 with BOM)" if _ON_WINDOWS else _STRIP_MARK
-_WITHOUT_NUL: Final = (
+_REMOVE_NUL_HINT: Final = (
     "remove the character in an editor" if _ON_WINDOWS else "remove the character, for example with: tr -d '\\000'"
 )
-_WITH_NEWLINES: Final = (
+_CONVERT_NEWLINES_HINT: Final = (
     "convert the line endings in an editor"
     if _ON_WINDOWS
     else "convert the line endings, for example with: tr '\\r' '\\n'"
@@ -74,7 +74,7 @@ _BINARY: Final = "cannot read a binary file"
 _TABLE: Final = "export the table as CSV and migrate the CSV file"
 _UNZIP: Final = "unzip a password manager's export and pass the file inside, such as data.json"
 _DECRYPT: Final = "decrypt it through a pipe: {} FILE | fw secret migrate --format NAME -"
-_OTHER_FILES: Final = {
+_UNREADABLE_SIGNATURES: Final = {
     b"PK\3\4": ("a spreadsheet or zip archive", f"{_UNZIP}; for a spreadsheet, {_TABLE}"),
     b"\xd0\xcf\x11\xe0": ("a Microsoft Office document", _TABLE),
     b"%PDF-": ("a PDF", "store each secret with `fw set NAME`"),
@@ -91,7 +91,7 @@ class Document:
 
     Args:
         file: its name, for errors.
-        wide: whether the format's programs also write UTF-16 with a byte-order mark, as Excel does.
+        allow_utf16: whether the format's programs also write UTF-16 with a byte-order mark, as Excel does.
 
     Attributes:
         text: without the byte-order mark.
@@ -101,16 +101,16 @@ class Document:
         CorruptError: the file is not UTF-8, or contains a NUL.
 
     .. versionchanged:: 1.4
-        `wide` is new.
+        `allow_utf16` is new.
     """
 
-    def __init__(self, raw: bytes, file: str, *, wide: bool = False) -> None:
+    def __init__(self, raw: bytes, file: str, *, allow_utf16: bool = False) -> None:
         self.file = file
-        for begin, (what, hint) in _OTHER_FILES.items():
+        for begin, (what, hint) in _UNREADABLE_SIGNATURES.items():
             if raw.startswith(begin):
                 raise CorruptError(f"{file}: cannot read {what}", hint=hint)
         encoding = _detect_wide_encoding(raw)
-        is_wide = wide and encoding == "UTF-16"
+        is_wide = allow_utf16 and encoding == "UTF-16"
         if encoding is not None and not is_wide:
             what, hint = describe_encoding_error(raw)
             raise CorruptError(f"{file}: {what}", hint=hint)
@@ -128,7 +128,7 @@ class Document:
         if "\0" in self.text:
             if len(_CONTROL.findall(self.text)) * 10 > len(self.text):
                 raise CorruptError(f"{file}: {_BINARY}")
-            self.reject(self.text.index("\0"), "unexpected NUL character", _WITHOUT_NUL)
+            self.reject(self.text.index("\0"), "unexpected NUL character", _REMOVE_NUL_HINT)
 
     @cached_property
     def _line_begins(self) -> list[int]:
@@ -143,11 +143,11 @@ class Document:
             return None
         return list(accumulate((_width(ord(character)) for character in self.text), initial=self._begin))
 
-    def line(self, at: int) -> int:
+    def line_number_at(self, at: int) -> int:
         """The line of the character at ``at``, counted from 1."""
         return bisect_right(self._line_begins, at)
 
-    def place(self, begin: int, end: int, write: Callable[[str], bytes]) -> Slot:
+    def make_slot(self, begin: int, end: int, write: Callable[[str], bytes]) -> Slot:
         """Return the `Slot` for the characters from ``begin`` to ``end``."""
         offsets = self._offsets
         if offsets is None:
@@ -164,7 +164,7 @@ class Document:
             CorruptError: they end so.
         """
         if "\n" not in self.text and "\r" in self.text.strip():
-            self.reject(0, "unsupported line endings (carriage return only)", _WITH_NEWLINES)
+            self.reject(0, "unsupported line endings (carriage return only)", _CONVERT_NEWLINES_HINT)
 
     def reject_syntax(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a syntax error for a line, with a better hint if it or the line above has copy-and-paste artifacts.
@@ -182,7 +182,7 @@ class Document:
 
     def reject(self, at: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a `CorruptError` with the file and the line of the character at ``at``."""
-        self.reject_line(self.line(at), what, hint)
+        self.reject_line(self.line_number_at(at), what, hint)
 
     def reject_line(self, line: int, what: str, hint: str | None = None) -> NoReturn:
         """Raise a `CorruptError` with the file and this line."""
@@ -297,23 +297,23 @@ def drop_unsafe_slots(
     can_retry_each = len(found_values) * len(raw) <= _MAX_RETRY_BYTES
     return [
         found
-        if not found.places or (can_retry_each and _can_rewrite(raw, found_values, [found], reread))
-        else without_places(found)
+        if not found.slots or (can_retry_each and _can_rewrite(raw, found_values, [found], reread))
+        else mark_unrewritable(found)
         for found in found_values
     ]
 
 
-def without_places(found: FoundValue) -> FoundValue:
+def mark_unrewritable(found: FoundValue) -> FoundValue:
     """Return a copy of the value that is marked as not rewritable, so that it stays in its file."""
-    return found._replace(places=(), remarks=(*found.remarks, NO_PLACE))
+    return found._replace(slots=(), remarks=(*found.remarks, UNREWRITABLE_REMARK))
 
 
 def _can_rewrite(
     raw: bytes, found_values: list[FoundValue], tried: list[FoundValue], reread: Callable[[bytes], Mapping[str, str]]
 ) -> bool:
-    markers = {found.key: f"fwMarker{number}" for number, found in enumerate(tried) if found.places}
+    markers = {found.key: f"fwMarker{number}" for number, found in enumerate(tried) if found.slots}
     try:
-        changed = rewrite_values(raw, [(found, markers[found.key]) for found in tried if found.places])
+        changed = rewrite_values(raw, [(found, markers[found.key]) for found in tried if found.slots])
         return dict(reread(changed)) == {found.key: markers.get(found.key, found.value) for found in found_values}
     except (CorruptError, ArgumentValueError):
         return False
@@ -327,13 +327,13 @@ def group_by_key(items: Iterable[T], key: Callable[[T], str]) -> dict[str, list[
     return grouped
 
 
-def describe_duplicates(lines: Iterable[int], which: str, *, alike: bool) -> tuple[str, ...]:
+def describe_duplicates(lines: Iterable[int], which: str, *, same_value: bool) -> tuple[str, ...]:
     """The remarks on a name that is there more than once; none for a name that is not.
 
     Args:
         lines: the line of each occurrence.
         which: the one that counts, and for which tool: ``the last one counts``.
-        alike: whether they all have one value, which is then replaced everywhere.
+        same_value: whether they all have one value, which is then replaced everywhere.
     """
     numbers = [str(line) for line in lines]
     if len(numbers) == 1:
@@ -341,7 +341,7 @@ def describe_duplicates(lines: Iterable[int], which: str, *, alike: bool) -> tup
     places = list(dict.fromkeys(numbers))
     where = f"on lines {', '.join(places)}" if len(places) > 1 else f"{len(numbers)} times on line {places[0]}"
     remark = f"set {where}; {which}"
-    return (remark,) if alike else (remark, OTHERS_STAY)
+    return (remark,) if same_value else (remark, DUPLICATES_STAY_REMARK)
 
 
 def make_unwritable_error(kind: str, what: str) -> ArgumentValueError:

@@ -37,7 +37,7 @@ _SAFE_BARE: Final = re.compile(r"[A-Za-z0-9_./:@%+,=-]*")
 _SAFE_QUOTED: Final = re.compile(r"[^'\"`\\$\r]*")
 
 # docker compose 2.22 replaces these as python-dotenv does; it also has ${A-x}, ${A:+x}, ${A:?x}, and refuses others
-_COMMON: Final = re.compile(r"\$\{[A-Za-z_][A-Za-z0-9_]*(?::-[^${}]*)?\}")
+_PORTABLE_EXPANSION: Final = re.compile(r"\$\{[A-Za-z_][A-Za-z0-9_]*(?::-[^${}]*)?\}")
 
 _TAB_COMMENT: Final = re.compile(r"[^\S\r\n]*[^\S\r\n ]#")
 _ODD_SPACE: Final = re.compile(r"[^\S \t\r\n]|\ufeff")  # as the tools' languages differ in what is white space
@@ -64,8 +64,8 @@ _UNESCAPE_TABLE: Final = str.maketrans("\ue001\ue002\ue003", "'\\$")
 _HINT: Final = "check for an unclosed quote, then fix the line or comment it out with #"
 _COLON: Final = re.compile(r"(?:export[^\S\r\n]+)?[\w.-]+:\s")
 _COMMAND: Final = re.compile(r"(?:set|unset|source|\.|eval|if|for|echo|cd)[ \t]")
-_SCRIPT: Final = "if this is a shell script, specify the format (format=shell)"
-_NO_COLON: Final = "write NAME=VALUE; only the Node and Ruby dotenv libraries accept NAME: VALUE"
+_SHELL_SCRIPT_HINT: Final = "if this is a shell script, specify the format (format=shell)"
+_COLON_SYNTAX_HINT: Final = "write NAME=VALUE; only the Node and Ruby dotenv libraries accept NAME: VALUE"
 
 
 def recognizes(file: str) -> bool:
@@ -145,7 +145,7 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
             binding.key,
             binding.value or "",
             value,
-            document.line(begin + len(string) - len(string.lstrip())),
+            document.line_number_at(begin + len(string) - len(string.lstrip())),
             None if binding.value is None else _span(begin, string),
             tuple(atom.name for atom in variables if atom.default is None and atom.name not in known),
             tuple(atom.name for atom in variables if atom.name in defined_here),
@@ -184,9 +184,9 @@ def iter_assignments(document: Document) -> Iterator[str]:
 
 
 def _reject_line(document: Document, at: int) -> NoReturn:
-    hints = {_COLON: _NO_COLON, _COMMAND: _SCRIPT}
+    hints = {_COLON: _COLON_SYNTAX_HINT, _COMMAND: _SHELL_SCRIPT_HINT}
     hint = next((hint for pattern, hint in hints.items() if pattern.match(document.text, at)), _HINT)
-    document.reject_syntax(document.line(at), "expected NAME=VALUE", hint)
+    document.reject_syntax(document.line_number_at(at), "expected NAME=VALUE", hint)
 
 
 def _declares(name: str, line: str) -> bool:
@@ -260,7 +260,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     last = lines[-1]
     places, overridden_places = (
         tuple(
-            document.place(*line.span, _writer(document.text, line.span[1]))
+            document.make_slot(*line.span, _writer(document.text, line.span[1]))
             for line in lines
             if line.span is not None and (line.value == last.value) is counts
         )
@@ -273,7 +273,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     found = FoundValue(
         last.variable, last.value, last.line, places, tuple(remarks), origin=last.origin, overridden_values=others
     )
-    return found._replace(overridden_places=overridden_places)
+    return found._replace(overridden_slots=overridden_places)
 
 
 def _writer(text: str, end: int) -> Callable[[str], bytes]:
@@ -313,7 +313,7 @@ def _parse_written(written: str) -> str | None:
 def _remarks(text: str, lines: list[_Line]) -> Iterator[str]:
     last = lines[-1]
     alike = all(line.value == last.value for line in lines)
-    yield from describe_duplicates((line.line for line in lines), "the last one is used", alike=alike)
+    yield from describe_duplicates((line.line for line in lines), "the last one is used", same_value=alike)
     if last.unresolved:
         yield f"no value for {describe_variables(last.unresolved)}, so an empty string is used"
     if last.file_references:
@@ -356,7 +356,7 @@ def _describe_dialects(written: str) -> Iterator[str]:
         yield "Node does not expand ${…}" + (
             ", and docker compose does not expand it in single quotes" if quote_char == "'" else ""
         )
-        if quote_char != "'" and "${" in _COMMON.sub("", written):
+        if quote_char != "'" and "${" in _PORTABLE_EXPANSION.sub("", written):
             yield "docker compose expands forms other than ${NAME} and ${NAME:-default} differently, or rejects them"
     if "$" in written and quote_char == "'":
         yield "Bun expands $NAME and ${NAME} even in single quotes"

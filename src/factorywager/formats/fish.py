@@ -60,13 +60,13 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 def _make_found(document: Document, occurrences: list[_Assignment]) -> FoundValue:
     last = occurrences[-1]
     same = [each for each in occurrences if each.value == last.value]
-    lines = (document.line(each.begin) for each in occurrences)
+    lines = (document.line_number_at(each.begin) for each in occurrences)
     return FoundValue(
         last.variable,
         last.value,
-        document.line(last.begin),
-        tuple(document.place(each.begin, each.end, _write_value) for each in same if last.is_literal),
-        describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences)),
+        document.line_number_at(last.begin),
+        tuple(document.make_slot(each.begin, each.end, _write_value) for each in same if last.is_literal),
+        describe_duplicates(lines, "the last assignment that runs is used", same_value=len(same) == len(occurrences)),
         origin=None if last.is_literal else _EXPANDED,
         overridden_values=tuple(each.value for each in occurrences if each.value != last.value),
     )

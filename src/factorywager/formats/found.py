@@ -26,13 +26,13 @@ class ValueOrigin(NamedTuple):
     """Explains why a value differs from the text in the file.
 
     Attributes:
-        what: a short description, such as ``made of ${HOME}, which this file does not set``.
+        description: a short description, such as ``made of ${HOME}, which this file does not set``.
         is_external: whether all or part of the value comes from outside the file.
 
     .. versionadded:: 1.4
     """
 
-    what: str
+    description: str
     is_external: bool
 
 
@@ -53,25 +53,25 @@ class FoundValue(NamedTuple):
         key: its name, unique within the file: ``API_TOKEN``, ``default.aws_secret_access_key``.
         value: the value, as the file's own tool reads it.
         line: its line, counted from 1; ``None`` if the format has no lines.
-        places: every place where it is written; empty if the file cannot be rewritten in place (a KeePass database).
+        slots: every place where it is written; empty if the file cannot be rewritten in place (a KeePass database).
         remarks: warnings to show before the value is imported. They never contain a value.
         secret: whether the format defines the value as a secret; ``None`` if the format does not say.
         label: a name next to the value, as in ``- NAME=value``; ``None`` if only the key names it.
         origin: see `ValueOrigin`; ``None`` if the file contains the value literally.
         overridden_values: the values of duplicate lines that this one overrides. They stay in the file.
-        overridden_places: the places of ``overridden_values``, in a ``.env`` file.
+        overridden_slots: the places of ``overridden_values``, in a ``.env`` file.
         owner: the entry that the value belongs to, if the file's tool has services, too.
         title: a more descriptive entry name: ``GitHub.password`` for ``items[3].login.password``.
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
 
     .. versionchanged:: 1.4
-        `secret`, `label`, `origin`, `overridden_values`, `overridden_places`, `owner` and `title` are new.
+        `secret`, `label`, `origin`, `overridden_values`, `overridden_slots`, `owner` and `title` are new.
     """
 
     key: str
     value: str
     line: int | None = None
-    places: tuple[Slot, ...] = ()
+    slots: tuple[Slot, ...] = ()
     remarks: tuple[str, ...] = ()
     secret: bool | None = None
     label: str | None = None
@@ -79,7 +79,7 @@ class FoundValue(NamedTuple):
     overridden_values: tuple[str, ...] = ()
     owner: ValueOwner | None = None
     title: str | None = None
-    overridden_places: tuple[Slot, ...] = ()
+    overridden_slots: tuple[Slot, ...] = ()
     short_title: str | None = None
 
     def __repr__(self) -> str:
@@ -128,7 +128,7 @@ def rewrite_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
     parts: list[bytes] = []
     at = 0
     places = sorted(
-        ((place, text) for found, text in changes for place in found.places), key=lambda change: change[0][:2]
+        ((place, text) for found, text in changes for place in found.slots), key=lambda change: change[0][:2]
     )
     for place, text in places:
         parts += [raw[at : place.begin], place.write(text)]

@@ -60,13 +60,23 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     first = lines[0]
-    places = tuple(document.place(line.begin, line.end, _write) for line in lines if line.password == first.password)
+    places = tuple(
+        document.make_slot(line.begin, line.end, _write) for line in lines if line.password == first.password
+    )
     remarks = describe_duplicates(
-        (document.line(line.begin) for line in lines), "the first one is used", alike=len(places) == len(lines)
+        (document.line_number_at(line.begin) for line in lines),
+        "the first one is used",
+        same_value=len(places) == len(lines),
     )
     others = tuple(line.password for line in lines if line.password != first.password)
     return FoundValue(
-        first.key, first.password, document.line(first.begin), places, remarks, secret=True, overridden_values=others
+        first.key,
+        first.password,
+        document.line_number_at(first.begin),
+        places,
+        remarks,
+        secret=True,
+        overridden_values=others,
     )
 
 

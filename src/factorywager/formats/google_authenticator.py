@@ -19,7 +19,7 @@ _FIXED_SIZES: Final = {1: 8, 5: 4}  # bytes, by wire type
 
 
 class TransferredAccount(NamedTuple):
-    """One account; its settings are as `OneTimeCodes.build` takes them."""
+    """One account; its settings are as `Totp.build` takes them."""
 
     issuer: str
     account: str
@@ -35,13 +35,13 @@ class Transfer(NamedTuple):
 
     Attributes:
         batch: identifies the export that it is a part of.
-        part, parts: its number in that export, and the number of QR codes in it.
+        part, part_count: its number in that export, and the number of QR codes in it.
     """
 
     accounts: list[TransferredAccount]
     batch: int
     part: int
-    parts: int
+    part_count: int
 
 
 def read_transfer(url: str) -> Transfer:

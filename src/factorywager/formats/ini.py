@@ -37,7 +37,7 @@ def _remarks(raw: bytes, found: FoundValue) -> Iterator[str]:
         yield "git, MySQL and PHP handle quotes, backslashes, # and ; in a value differently"
     if "\n" in found.value:
         yield "git and MySQL read each line of this value as a separate option"
-    for place in found.places:
+    for place in found.slots:
         lines = raw[raw.rfind(b"\n", 0, place.begin) + 1 : place.end] + raw[place.end :].partition(b"\n")[0]
         if _ODD_SPACE.search(lines.decode().strip("\t\r\n")):
             yield "git handles whitespace other than spaces in this value differently"

@@ -8,13 +8,13 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from ..errors import CorruptError
-from ..model.ref import entry_name
+from ..model.ref import variable_to_entry_name
 from .columns import fold_name, strip_decoration
 from .document import KeyPath, join_key_path
 from .found import FoundValue, ValueOrigin
 from .names import may_be_secret
 from .nested import make_unique_paths
-from .one_time import OneTimeCodes
+from .one_time import Totp
 
 MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
 MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", is_external=True)
@@ -23,14 +23,14 @@ _LARGE: Final = ValueOrigin(
     f"an attachment larger than {MAX_ATTACHMENT_SIZE >> 10} KiB; save it from your password manager", is_external=True
 )
 _BINARY: Final = ValueOrigin("a binary attachment; save it from your password manager", is_external=True)
-_UNREAD: Final = "(attachment)"  # in the place of its content, because empty values are not reported
+_SKIPPED_ATTACHMENT_TEXT: Final = "(attachment)"  # in the place of its content, because empty values are not reported
 
 # Labels of fields, as `fold_label` returns them.
-NOTES: Final = frozenset({"note", "notes", "extra", "comments", "additionalinfo"})
-SEEDS: Final = frozenset(
+NOTE_LABELS: Final = frozenset({"note", "notes", "extra", "comments", "additionalinfo"})
+SEED_LABELS: Final = frozenset(
     {"totp", "totpuri", "logintotp", "otp", "otpauth", "otpsecret", "otpurl", "onetimepassword", "twofasecret"}
 )
-CARDS: Final = frozenset({"cardnumber", "ccnumber", "cvc", "cvv", "verificationnumber", "securitycode"})
+CARD_LABELS: Final = frozenset({"cardnumber", "ccnumber", "cvc", "cvv", "verificationnumber", "securitycode"})
 _ACCOUNTS: Final = ("username", "loginusername", "itemusername", "loginname", "login", "user", "email", "itememail")
 _ITEM: Final = re.compile(r'(("(?:[^"\\]|\\.)*"|[^.\[]+)(?:\[[0-9]+\])?)')  # with and without its number
 
@@ -42,7 +42,13 @@ def fold_label(label: str | int) -> str:
 
 def list_secret_labels(labels: Iterable[str]) -> frozenset[str]:
     """The labels, besides those of passwords, that hold secrets in an export with these labels."""
-    return NOTES | SEEDS | CARDS | {"pin"} | (set() if CARDS.isdisjoint(labels) else {"number", "code"})
+    return (
+        NOTE_LABELS
+        | SEED_LABELS
+        | CARD_LABELS
+        | {"pin"}
+        | (set() if CARD_LABELS.isdisjoint(labels) else {"number", "code"})
+    )
 
 
 def find_account(fields: Mapping[str, str]) -> str:
@@ -61,13 +67,13 @@ def add_accounts_to_titles(
         found_values: their titles, or else their keys, begin with the prefix and the path of their item.
         accounts: the user name of each item, by the path that `make_unique_paths` gave it.
     """
-    counts = Counter(entry_name(str(item[0])) for item in accounts)
+    counts = Counter(variable_to_entry_name(str(item[0])) for item in accounts)
     paths = {
         join_key_path(item): join_key_path((item[0], account) if _is_printable(account) else item[:1])
         for item, account in accounts.items()
-        if isinstance(item[0], str) and counts[entry_name(item[0])] > 1
+        if isinstance(item[0], str) and counts[variable_to_entry_name(item[0])] > 1
     }
-    numbers = make_unique_paths(map(entry_name, paths.values()))
+    numbers = make_unique_paths(map(variable_to_entry_name, paths.values()))
     titles = {
         item: path + join_key_path(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)
     }
@@ -94,10 +100,12 @@ def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None 
         origin: the reason why its whole item is skipped.
     """
     if content is None or len(content) > MAX_ATTACHMENT_SIZE:
-        return FoundValue(key, _UNREAD, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE))
+        return FoundValue(
+            key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or (MISSING_ATTACHMENT if content is None else _LARGE)
+        )
     text = content.decode(errors="replace")
     if "\0" in text or text.encode() != content:
-        return FoundValue(key, _UNREAD, origin=origin or _BINARY)
+        return FoundValue(key, _SKIPPED_ATTACHMENT_TEXT, origin=origin or _BINARY)
     return FoundValue(key, text, secret=True, origin=origin)
 
 
@@ -105,7 +113,7 @@ def mark_seed(found: FoundValue) -> FoundValue:
     """The value of an item's TOTP field as a secret, with a remark if `fw secret otp` cannot use it."""
     try:
         if found.value and not found.value.startswith("fw://"):
-            OneTimeCodes.read(found.value)
+            Totp.parse(found.value)
     except CorruptError as error:
         return flag_unusable(found, error)
     return found._replace(secret=True)

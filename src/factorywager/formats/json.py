@@ -25,7 +25,7 @@ from .items import add_accounts_to_titles
 from .json_items import find_items
 from .json_text import parse_json
 from .nested import (
-    UNKNOWN,
+    UNLABELLED_FIELD,
     find_field_labels,
     find_true_paths,
     flatten_values,
@@ -74,12 +74,12 @@ def read_leaves(document: Document) -> list[FoundValue]:
             continue
         last = occurrences[-1]
         places = tuple(
-            document.place(leaf.begin, leaf.end, make_assignment_writer(last.name, _write))
+            document.make_slot(leaf.begin, leaf.end, make_assignment_writer(last.name, _write))
             for leaf in occurrences
             if document.text[leaf.begin : leaf.end] == document.text[last.begin : last.end]
         )
-        field = fields.get(last.path, UNKNOWN)
-        line, beside = document.line(last.begin), last.name or field.name
+        field = fields.get(last.path, UNLABELLED_FIELD)
+        line, beside = document.line_number_at(last.begin), last.name or field.name
         others = tuple(text for leaf in occurrences[:-1] if (text := _text(document, leaf)) != values[key])
         remarks = tuple(_remarks(document, occurrences))
         secret, title = last.path in items.secrets or field.secret, items.titles.get(last.path)
@@ -100,7 +100,9 @@ def _remarks(document: Document, occurrences: list[_Leaf]) -> Iterator[str]:
     last = occurrences[-1]
     texts = {document.text[leaf.begin : leaf.end] for leaf in occurrences}
     yield from describe_duplicates(
-        (document.line(leaf.begin) for leaf in occurrences), "the last one is used", alike=len(texts) == 1
+        (document.line_number_at(leaf.begin) for leaf in occurrences),
+        "the last one is used",
+        same_value=len(texts) == 1,
     )
     if document.text[last.begin] != '"':
         yield "the value is a number, but a replacement will be written as a string"

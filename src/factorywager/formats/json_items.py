@@ -8,9 +8,9 @@ from typing import Final, NamedTuple
 
 from .columns import is_password_name
 from .document import KeyPath, join_key_path
-from .items import NOTES, find_account, fold_label, list_secret_labels
+from .items import NOTE_LABELS, find_account, fold_label, list_secret_labels
 from .names import may_be_secret
-from .nested import UNKNOWN, NestedField, make_unique_paths
+from .nested import UNLABELLED_FIELD, NestedField, make_unique_paths
 
 _TITLES: Final = ("title", "name")
 _SITE: Final = re.compile(r"(?!fw:)[a-z][a-z0-9+.-]*://(?:[^\s/?#@:]*@)?(?P<host>[^\s/?#@]+)")
@@ -42,7 +42,9 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
         fields: the fields beside them; see `nested.find_field_labels`.
     """
     # the nearest element of a marked value is its field, and the item is around that
-    owners = {path: _find_item(_find_item(path[:-1])[:-1]) for path in values if fields.get(path, UNKNOWN).secret}
+    owners = {
+        path: _find_item(_find_item(path[:-1])[:-1]) for path in values if fields.get(path, UNLABELLED_FIELD).secret
+    }
     passwords = {
         path: _find_item(path[:-1])
         for path in values
@@ -62,7 +64,9 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
             sites.setdefault(item, site["host"])
     owners |= {path: item for path, item in passwords.items() if item and item in sites}
     # a list of logins is an export, and not a program's configuration, if they have notes
-    exports = {item[:-1] for item in owners.values() if item and not NOTES.isdisjoint(members.get(item, {}).values())}
+    exports = {
+        item[:-1] for item in owners.values() if item and not NOTE_LABELS.isdisjoint(members.get(item, {}).values())
+    }
     secrets = {
         path: item
         for item, labels in members.items()
@@ -79,7 +83,9 @@ def find_items(values: Mapping[KeyPath, str], fields: Mapping[KeyPath, NestedFie
     names = {item: item_titles.get(item) or sites.get(item) or "" for item in ordered}
     names = {item: name for item, name in names.items() if name and not may_be_secret(name)}
     numbered = dict(zip(names, make_unique_paths(names.values()), strict=True))
-    labels = {path: fields.get(path, UNKNOWN).name or str(path[-1]) for path, item in owners.items() if item in names}
+    labels = {
+        path: fields.get(path, UNLABELLED_FIELD).name or str(path[-1]) for path, item in owners.items() if item in names
+    }
     # `az keyvault secret show` has the name of the secret beside its value, and no other title
     titles = {
         path: join_key_path(

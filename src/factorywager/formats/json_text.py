@@ -15,7 +15,9 @@ from .document import Document
 
 _COMMENT: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
 _TRAILING_COMMA: Final = re.compile(r'"(?:[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)
-_PLAIN: Final = re.compile(r'(?:[^"/,]++|"(?:[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+')  # has neither; a tenth of the time
+_STRICT_JSON: Final = re.compile(
+    r'(?:[^"/,]++|"(?:[^"\\]++|\\.)*+"|,(?!\s*+[}\]]))*+'
+)  # has neither; a tenth of the time
 _NO_BREAK: Final = re.compile(r"[^\r\n]")
 
 _HINT: Final = "fix the line and try again"
@@ -56,14 +58,16 @@ def parse_json(document: Document) -> tuple[Any, str]:
         cause, hint = _CAUSES.get(error.msg.removesuffix(": "), ("", _HINT))
         if not text[error.pos :].strip():
             cause, hint = "unexpected end of file", "add the missing closing brackets"
-        document.reject_syntax(document.line(error.pos), "invalid JSON" + (f": {cause}" if cause else ""), hint)
+        document.reject_syntax(
+            document.line_number_at(error.pos), "invalid JSON" + (f": {cause}" if cause else ""), hint
+        )
     except RecursionError:
         raise CorruptError(f"{document.file}: values are nested too deeply") from None
 
 
 def blank_comments(text: str) -> str:
     """The text with spaces in the place of comments and last commas: every other character stays where it is."""
-    if _PLAIN.fullmatch(text):
+    if _STRICT_JSON.fullmatch(text):
         return text
     plain = _COMMENT.sub(lambda found: found[0] if found[0][0] == '"' else _NO_BREAK.sub(" ", found[0]), text)
     return _TRAILING_COMMA.sub(lambda found: found[0] if found[0][0] == '"' else " ", plain)

@@ -18,7 +18,7 @@ from .document import KeyPath, import_optional, join_key_path
 from .found import FoundValue, ValueOrigin
 from .items import add_accounts_to_titles, read_attachment
 from .keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
-from .keepass_seeds import SETTINGS, convert_seed, is_seed
+from .keepass_seeds import OTP_SETTING_FIELDS, convert_seed, is_seed
 from .names import redact_keys
 from .nested import make_unique_paths
 
@@ -73,7 +73,7 @@ def unlock(
     password: str | None,
     key_file: bytes | None = None,
     *,
-    expect: Callable[[int], None] = lambda size: None,
+    reserve_memory: Callable[[int], None] = lambda size: None,
 ) -> list[FoundValue]:
     """Every field of every entry, as ``group.title.Password``, and its attachments.
 
@@ -82,7 +82,7 @@ def unlock(
     Args:
         password: ``None`` for a database that only a key file opens.
         key_file: its content.
-        expect: is called with the bytes of memory that deriving the key takes, before it takes them.
+        reserve_memory: is called with the bytes of memory that deriving the key takes, before it takes them.
 
     Raises:
         AuthenticationError: the password, or the key file, is wrong.
@@ -98,7 +98,9 @@ def unlock(
     try:
         # With any key, pykeepass reads only the header; without one it would derive the key before the limits are
         # checked.
-        expect(_check_work(pykeepass.PyKeePass(BytesIO(raw), transformed_key=bytes(32), decrypt=False), file))
+        reserve_memory(
+            _check_kdf_cost(pykeepass.PyKeePass(BytesIO(raw), transformed_key=bytes(32), decrypt=False), file)
+        )
         key = None if key_file is None else BytesIO(key_file)
         with _capture_logged_errors() as errors:
             database = pykeepass.PyKeePass(BytesIO(raw), password=password, keyfile=key)
@@ -145,7 +147,7 @@ def _capture_logged_errors() -> Iterator[list[str]]:
         _errors.reset(token)
 
 
-def _check_work(database: Any, file: str) -> int:
+def _check_kdf_cost(database: Any, file: str) -> int:
     """The memory that deriving the key takes, in bytes.
 
     Raises:
@@ -211,7 +213,7 @@ def _read_entries(items: Mapping[KeyPath, Any], origin: ValueOrigin | None, cont
         for label, value in entry_fields.fields.items():
             if value and label != "Title":
                 is_secret = _is_secret(label) or (label in protected and label not in _STANDARD)
-                secret = False if label in SETTINGS else is_secret or None
+                secret = False if label in OTP_SETTING_FIELDS else is_secret or None
                 found = FoundValue(join_key_path((*path, label)), value, secret=secret, origin=origin)
                 yield found if origin else _resolve(found, label, entry_fields, content.placeholders)
         attached = element.findall("Binary")

@@ -14,9 +14,9 @@ from typing import Final
 from ..errors import CorruptError
 from .found import FoundValue
 from .items import flag_unusable, mark_seed
-from .one_time import OneTimeCodes, decode_seed, split_query, split_url
+from .one_time import Totp, decode_seed, split_query, split_url
 
-SETTINGS: Final = ("TimeOtp-Length", "TimeOtp-Period", "TimeOtp-Algorithm", "HmacOtp-Counter")
+OTP_SETTING_FIELDS: Final = ("TimeOtp-Length", "TimeOtp-Period", "TimeOtp-Algorithm", "HmacOtp-Counter")
 
 _NATIVE: Final = re.compile(r"(?P<kind>Time|Hmac)Otp-Secret(?:-(?P<encoding>Hex|Base32|Base64))?")
 _LOOKALIKES: Final = str.maketrans("018", "OLB")  # KeePassXC reads these digits as letters, and skips other marks
@@ -35,16 +35,16 @@ def convert_seed(found: FoundValue, label: str, fields: Mapping[str, str], accou
         account: the entry's title and user name.
     """
     try:
-        codes = _read_codes(label, found.value, fields)
+        codes = _parse_totp(label, found.value, fields)
     except CorruptError as error:
         return flag_unusable(found, error)
-    return mark_seed(found if codes is None else found._replace(value=codes.write_url(*account)))
+    return mark_seed(found if codes is None else found._replace(value=codes.to_url(*account)))
 
 
-def _read_codes(label: str, value: str, fields: Mapping[str, str]) -> OneTimeCodes | None:
+def _parse_totp(label: str, value: str, fields: Mapping[str, str]) -> Totp | None:
     """The codes of a seed field; ``None`` if its value needs no conversion."""
     if (native := _NATIVE.fullmatch(label)) is not None:
-        return OneTimeCodes.build(
+        return Totp.build(
             _decode(value, native["encoding"] or "utf8"),
             kind="totp" if native["kind"] == "Time" else "hotp",
             digits=fields.get("TimeOtp-Length", "").strip(),
@@ -56,12 +56,12 @@ def _read_codes(label: str, value: str, fields: Mapping[str, str]) -> OneTimeCod
         secret = url.parameters.get("secret", "")
         if decode_seed(secret):
             return None
-        return url._replace(parameters=url.parameters | {"secret": _repair(secret)}).read_codes()
+        return url._replace(parameters=url.parameters | {"secret": _repair(secret)}).to_totp()
     if label == "otp":
         parameters = split_query(value)
         if "key" not in parameters:
             return None
-        return OneTimeCodes.build(
+        return Totp.build(
             _decode(parameters["key"].replace(" ", "+"), parameters.get("encoding", "base32")),
             kind=parameters.get("encoder") or parameters.get("type", ""),
             digits=parameters.get("size", ""),
@@ -71,7 +71,7 @@ def _read_codes(label: str, value: str, fields: Mapping[str, str]) -> OneTimeCod
     period, _, rest = fields.get("TOTP Settings", "").partition(";")
     digits = rest.partition(";")[0].strip()  # a third part is the URL of a time server
     kind = "steam" if digits == "S" else "totp"
-    return OneTimeCodes.build(_decode(value, "base32"), kind=kind, digits=digits, period=period.strip())
+    return Totp.build(_decode(value, "base32"), kind=kind, digits=digits, period=period.strip())
 
 
 def _decode(text: str, encoding: str) -> bytes:

@@ -50,9 +50,9 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _decode_found(found: FoundValue, file: str) -> FoundValue:
     owner = _owner(found.key)
-    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.places)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.slots)
     value = _password(found.value, file)
-    return found._replace(key=join_key_path(owner), value=value, places=places, secret=True, owner=owner)
+    return found._replace(key=join_key_path(owner), value=value, slots=places, secret=True, owner=owner)
 
 
 def _owner(key: str) -> ValueOwner:
@@ -70,10 +70,12 @@ def _owner(key: str) -> ValueOwner:
 def _password(value: str, file: str) -> str:
     text = decode_base64_text(value)
     if text is None:
-        raise CorruptError(f"{file}: a password is not valid base64", hint=_ASK)
+        raise CorruptError(f"{file}: a password is not valid base64", hint=_COPY_MANUALLY_HINT)
     if text.startswith(_ENCRYPTED):
-        raise CorruptError(f"{file}: the passwords are encrypted, and only python-keyring can decrypt them", hint=_ASK)
+        raise CorruptError(
+            f"{file}: the passwords are encrypted, and only python-keyring can decrypt them", hint=_COPY_MANUALLY_HINT
+        )
     return text
 
 
-_ASK: Final = "copy each password with: keyring get SERVICE USER | fw set --service SERVICE USER"
+_COPY_MANUALLY_HINT: Final = "copy each password with: keyring get SERVICE USER | fw set --service SERVICE USER"

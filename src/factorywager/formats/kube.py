@@ -42,15 +42,15 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 
 def _values(document: Document) -> dict[str, str]:
-    return {key: _decode_reference(key, value) for key, value in yaml.values(_leaves(document)).items()}
+    return {key: _decode_reference(key, value) for key, value in yaml.index_values(_leaves(document)).items()}
 
 
 def _adapt_embedded_data(found: FoundValue) -> FoundValue:
     found = found._replace(secret=_is_secret(found.key))
     if not found.key.endswith("-data"):
         return found
-    places = tuple(Slot(place.begin, place.end, _writer(place.write)) for place in found.places)
-    return found._replace(value=_decode_reference(found.key, found.value), places=places)
+    places = tuple(Slot(place.begin, place.end, _writer(place.write)) for place in found.slots)
+    return found._replace(value=_decode_reference(found.key, found.value), slots=places)
 
 
 def _is_secret(key: str) -> bool | None:

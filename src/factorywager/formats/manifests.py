@@ -133,6 +133,6 @@ def _read(found: FoundValue, prefix: str, kind: str, rest: str, values: Mapping[
 def _with_decoded_data(found: FoundValue, text: str | None) -> FoundValue:
     """A value in base64 that stands for this text."""
     if text is None:
-        return found._replace(secret=True, places=(), origin=_NO_TEXT)
-    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.places)
-    return found._replace(value=text, places=places, remarks=(*found.remarks, _REMARK), secret=True)
+        return found._replace(secret=True, slots=(), origin=_NO_TEXT)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.slots)
+    return found._replace(value=text, slots=places, remarks=(*found.remarks, _REMARK), secret=True)

@@ -62,7 +62,7 @@ def _make_found(raw: bytes, options: list[_Option]) -> FoundValue:
     same = [option for option in options if option.value == last.value]
     places = tuple(Slot(option.begin, option.end, _write) for option in same)
     lines = [raw.count(b"\n", 0, option.begin) + 1 for option in options]
-    remarks = describe_duplicates(lines, "the last one is used", alike=len(same) == len(options))
+    remarks = describe_duplicates(lines, "the last one is used", same_value=len(same) == len(options))
     others = tuple(option.value for option in options if option.value != last.value)
     return FoundValue(
         last.key,

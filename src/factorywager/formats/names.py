@@ -13,7 +13,7 @@ from typing import Final
 from ..detection.tokens import compile_token_pattern, find_candidate_kinds
 from .found import FoundValue
 
-HIDDEN: Final = "part of this name looks like a secret; that part is hidden here and stays in the file"
+REDACTED_NAME_REMARK: Final = "part of this name looks like a secret; that part is hidden here and stays in the file"
 
 _PART: Final = re.compile(r'"(?:[^"\\]|\\.)*"|[^.\[\]"]+')
 _ACCOUNT: Final = re.compile(r"(?<=//)[^\s/?#:@\"]*:[^\s/?#@\"]+(?=@)")  # of a URL, with or without a scheme
@@ -28,7 +28,7 @@ _MIN_PASSWORD_LENGTH: Final = 8
 
 # How often the kind of character changes (small, capital, digit) per character, not counting a capital before a small
 # letter: 0.45 in random letters and digits, 0.47 in hexadecimal digits, 0.3 in base32, up to 0.2 in words and versions.
-_CHANGES: Final = 0.25
+_MIN_CLASS_CHANGE_RATE: Final = 0.25
 _CHANGES_IN_LONG: Final = 0.15  # a path has fewer
 _CHANGE: Final = re.compile(r"(?=[a-z][A-Z0-9]|[A-Z][0-9]|[0-9][A-Za-z])")
 
@@ -45,7 +45,9 @@ def redact_keys(found_values: list[FoundValue]) -> list[FoundValue]:
     """
     keys = make_display_keys([found.key for found in found_values])
     return [
-        found._replace(key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, HIDDEN))
+        found._replace(
+            key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, REDACTED_NAME_REMARK)
+        )
         if keys[found.key] != found.key
         else found
         for found in found_values
@@ -140,4 +142,4 @@ def _is_long_random(text: str) -> bool:
 def _is_random(run: str) -> bool:
     if _UUID.search(run) or sum(character.isdigit() for character in run) < 2:
         return False
-    return len(_CHANGE.findall(run)) / len(run) > _CHANGES
+    return len(_CHANGE.findall(run)) / len(run) > _MIN_CLASS_CHANGE_RATE

@@ -87,7 +87,7 @@ class NestedField(NamedTuple):
     secret: bool | None
 
 
-UNKNOWN: Final = NestedField(None, None)
+UNLABELLED_FIELD: Final = NestedField(None, None)
 
 
 def find_field_labels(values: Mapping[KeyPath, str], true_paths: Iterable[KeyPath] = ()) -> dict[KeyPath, NestedField]:
@@ -123,7 +123,7 @@ def _field(path: KeyPath, siblings: Mapping[KeyPath, Mapping[str | int, str]]) -
     texts = {member: text for member, text in siblings.get(holder, {}).items() if (*holder, member) != path}
     is_secret = any(_marks_secret(str(member), text) for member, text in texts.items())
     if not is_secret and str(path[-1]).lower() not in _VALUES:
-        return UNKNOWN
+        return UNLABELLED_FIELD
     name = next(
         (texts[member] for member in (*_NAMES, *(_LABEL_MEMBERS if is_secret else ())) if texts.get(member)), None
     )

@@ -76,13 +76,21 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 def _make_found(document: Document, key: str, tokens: list[_Token]) -> FoundValue:
     last = tokens[-1]
     same = [token for token in tokens if token.text == last.text]
-    lines = (document.line(token.begin) for token in tokens)
-    remarks = describe_duplicates(lines, "Python uses the last one and curl the first", alike=len(same) == len(tokens))
-    places = tuple(document.place(token.begin, token.end, _write) for token in same)
+    lines = (document.line_number_at(token.begin) for token in tokens)
+    remarks = describe_duplicates(
+        lines, "Python uses the last one and curl the first", same_value=len(same) == len(tokens)
+    )
+    places = tuple(document.make_slot(token.begin, token.end, _write) for token in same)
     all_remarks = (*remarks, *_describe_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
     return FoundValue(
-        key, last.text, document.line(last.begin), places, all_remarks, secret=is_password, overridden_values=others
+        key,
+        last.text,
+        document.line_number_at(last.begin),
+        places,
+        all_remarks,
+        secret=is_password,
+        overridden_values=others,
     )
 
 

@@ -87,7 +87,11 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
     last = lines[-1]
     value = _expand_variables(last.raw, environment)
     alike = all(line.raw == last.raw for line in lines)
-    remarks = [*describe_duplicates((document.line(line.begin) for line in lines), "the last one is used", alike=alike)]
+    remarks = [
+        *describe_duplicates(
+            (document.line_number_at(line.begin) for line in lines), "the last one is used", same_value=alike
+        )
+    ]
     variables = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
     for status, names in (
         ("from the environment", [name for name in variables if name in environment]),
@@ -101,11 +105,13 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
         else None
     )
     places = tuple(
-        document.place(line.begin, line.end, _writer(line.tail, environment)) for line in lines if line.raw == last.raw
+        document.make_slot(line.begin, line.end, _writer(line.tail, environment))
+        for line in lines
+        if line.raw == last.raw
     )
     secret = True if _SECRET.search(last.path[-1] if isinstance(last.path[-1], str) else "") else None
     others = tuple(_expand_variables(line.raw, environment) for line in lines if line.raw != last.raw)
-    line = document.line(last.begin)
+    line = document.line_number_at(last.begin)
     return FoundValue(key, value, line, places, tuple(remarks), secret=secret, origin=origin, overridden_values=others)
 
 

@@ -1,4 +1,4 @@
-"""`OneTimeCodes`: parse a TOTP seed and its settings as authenticator apps write them, and generate codes.
+"""`Totp`: parse a TOTP seed and its settings as authenticator apps write them, and generate codes.
 
 Follows RFC 6238 (TOTP), RFC 4226 (truncation) and "Key Uri Format" in Google Authenticator's wiki. Steam has no
 standard notation: KeePassXC writes ``encoder=steam``, Bitwarden ``steam://SEED``, Aegis, Ente and 2FAS
@@ -36,7 +36,7 @@ _NO_SEED: Final = "the value is not an otpauth:// URL or a base32 setup key"
 _NO_SEED_HINT: Final = "store the setup key shown next to the site's QR code"
 
 
-class OneTimeCodes(NamedTuple):
+class Totp(NamedTuple):
     """Generates the time-based one-time passwords of one account.
 
     Attributes:
@@ -52,10 +52,10 @@ class OneTimeCodes(NamedTuple):
     steam: bool = False
 
     def __repr__(self) -> str:
-        return f"OneTimeCodes({self.digits} digits, {self.period} s)"
+        return f"Totp({self.digits} digits, {self.period} s)"
 
     @classmethod
-    def read(cls, value: str) -> OneTimeCodes:
+    def parse(cls, value: str) -> Totp:
         """Parse an ``otpauth://`` URL, a ``steam://`` URL or a base32 setup key.
 
         A value of several lines, as `pass` keeps them, may have the URL in any of them.
@@ -74,12 +74,10 @@ class OneTimeCodes(NamedTuple):
                 "the value is an export from Google Authenticator",
                 hint="import its accounts with `fw get NAME | fw secret migrate --secrets -`",
             )
-        return split_url(line["url"]).read_codes()
+        return split_url(line["url"]).to_totp()
 
     @classmethod
-    def build(
-        cls, secret: bytes, *, kind: str = "", digits: str = "", period: str = "", algorithm: str = ""
-    ) -> OneTimeCodes:
+    def build(cls, secret: bytes, *, kind: str = "", digits: str = "", period: str = "", algorithm: str = "") -> Totp:
         """Create a generator from settings as an app writes them. An empty setting gets its default.
 
         Raises:
@@ -111,7 +109,7 @@ class OneTimeCodes(NamedTuple):
         """The seed in base32, without padding."""
         return b32encode(self.secret).decode().rstrip("=")
 
-    def write_url(self, issuer: str, account: str = "") -> str:
+    def to_url(self, issuer: str, account: str = "") -> str:
         """The ``otpauth://`` URL with every setting, as KeePassXC reads it."""
         label = ":".join(quote(part, safe="@") for part in (issuer, account) if part) or "account"
         url = f"otpauth://totp/{label}?secret={self.setup_key}"
@@ -119,7 +117,7 @@ class OneTimeCodes(NamedTuple):
         url += f"&algorithm={self.hash.upper()}&digits={self.digits}&period={self.period}"
         return url + ("&encoder=steam" if self.steam else "")
 
-    def at(self, seconds: float) -> str:
+    def code_at(self, seconds: float) -> str:
         """The code that is valid at a moment, in seconds since 1970."""
         digest = hmac.digest(self.secret, (int(seconds) // self.period).to_bytes(8, "big"), self.hash)
         at = digest[-1] & 0x0F
@@ -149,8 +147,8 @@ class SeedUrl(NamedTuple):
     def __repr__(self) -> str:
         return "SeedUrl(…)"
 
-    def read_codes(self) -> OneTimeCodes:
-        """Its seed and settings; raises what `OneTimeCodes.build` raises."""
+    def to_totp(self) -> Totp:
+        """Its seed and settings; raises what `Totp.build` raises."""
         secret, digits, period, algorithm, encoder = (
             self.parameters.get(name, "").partition("#")[0].strip()
             for name in ("secret", "digits", "period", "algorithm", "encoder")
@@ -160,7 +158,7 @@ class SeedUrl(NamedTuple):
             kind = self.kind
         elif kind == "totp" and self.issuer.lower() == "steam" and digits in ("", str(_STEAM_LENGTH)):
             kind = "steam"
-        return OneTimeCodes.build(decode_seed(secret), kind=kind, digits=digits, period=period, algorithm=algorithm)
+        return Totp.build(decode_seed(secret), kind=kind, digits=digits, period=period, algorithm=algorithm)
 
 
 def find_seed_line(value: str) -> re.Match[str] | None:

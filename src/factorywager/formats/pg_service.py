@@ -58,13 +58,19 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 def _make_found(document: Document, settings: list[_Setting]) -> FoundValue:
     first = settings[0]
     same = [entry for entry in settings if entry.value == first.value]
-    places = tuple(document.place(entry.begin, entry.begin + len(entry.value), _write) for entry in same)
-    numbers = (document.line(entry.begin) for entry in settings)
-    remarks = describe_duplicates(numbers, "the first one is used", alike=len(same) == len(settings))
+    places = tuple(document.make_slot(entry.begin, entry.begin + len(entry.value), _write) for entry in same)
+    numbers = (document.line_number_at(entry.begin) for entry in settings)
+    remarks = describe_duplicates(numbers, "the first one is used", same_value=len(same) == len(settings))
     is_secret = first.key.endswith(tuple(f".{entry}" for entry in _SECRETS)) or None
     others = tuple(entry.value for entry in settings if entry.value != first.value)
     return FoundValue(
-        first.key, first.value, document.line(first.begin), places, remarks, secret=is_secret, overridden_values=others
+        first.key,
+        first.value,
+        document.line_number_at(first.begin),
+        places,
+        remarks,
+        secret=is_secret,
+        overridden_values=others,
     )
 
 

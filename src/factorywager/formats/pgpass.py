@@ -58,14 +58,16 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 
 def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     first = lines[0]
-    places = tuple(document.place(line.begin, line.end, _write) for line in lines if line.password == first.password)
-    numbers = (document.line(line.begin) for line in lines)
-    remarks = describe_duplicates(numbers, _FIRST, alike=len(places) == len(lines))
+    places = tuple(
+        document.make_slot(line.begin, line.end, _write) for line in lines if line.password == first.password
+    )
+    numbers = (document.line_number_at(line.begin) for line in lines)
+    remarks = describe_duplicates(numbers, _FIRST, same_value=len(places) == len(lines))
     others = tuple(line.password for line in lines if line.password != first.password)
     return FoundValue(
         first.account,
         first.password,
-        document.line(first.begin),
+        document.line_number_at(first.begin),
         places,
         remarks,
         secret=True,

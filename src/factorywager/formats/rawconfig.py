@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from ..errors import CorruptError
-from .document import Document, drop_unsafe_slots, join_key_path, make_unwritable_error, without_places
+from .document import Document, drop_unsafe_slots, join_key_path, make_unwritable_error, mark_unrewritable
 from .found import FoundValue
 
 name = "rawconfig"
@@ -38,9 +38,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     for option in _options(document.text):
         key = join_key_path((option.section, option.name))
         if key in values:
-            place = document.place(option.begin, option.end, _writer(option.indent))
-            found = FoundValue(key, values[key], document.line(option.begin), (place,))
-            found_values.append(without_places(found) if option.commented else found)
+            place = document.make_slot(option.begin, option.end, _writer(option.indent))
+            found = FoundValue(key, values[key], document.line_number_at(option.begin), (place,))
+            found_values.append(mark_unrewritable(found) if option.commented else found)
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 

@@ -69,8 +69,8 @@ def _is_obscured(key: str, values: Mapping[str, str]) -> bool:
 
 
 def _reveal_found(found: FoundValue) -> FoundValue:
-    places = tuple(Slot(place.begin, place.end, _make_obscuring_writer(place.write)) for place in found.places)
-    return found._replace(value=_reveal(found.value), places=places, secret=True)
+    places = tuple(Slot(place.begin, place.end, _make_obscuring_writer(place.write)) for place in found.slots)
+    return found._replace(value=_reveal(found.value), slots=places, secret=True)
 
 
 def _reveal(written: str) -> str:

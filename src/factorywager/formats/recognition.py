@@ -21,11 +21,11 @@ from .nested import get_dict, get_str
 if TYPE_CHECKING:
     from .found import Format
 
-_ONE_BY_ONE: Final = "store each secret with `fw set NAME`"
-_HINT: Final = f"specify the format (format=NAME), or {_ONE_BY_ONE}. Formats: {', '.join(registry.NAMES)}"
+_SET_EACH_HINT: Final = "store each secret with `fw set NAME`"
+_HINT: Final = f"specify the format (format=NAME), or {_SET_EACH_HINT}. Formats: {', '.join(registry.NAMES)}"
 _WHOLE_HINT: Final = f"store the whole file as one secret: {redirect_input('fw set NAME')}"
 
-_WHOLE: Final = {
+_SINGLE_SECRET_FILES: Final = {
     re.compile(r"\s*-----BEGIN "): "a PEM file",
     re.compile(r"PuTTY-User-Key-File-"): "a PuTTY key",
     re.compile(
@@ -48,9 +48,9 @@ _UNSUPPORTED_EXTENSIONS: Final = {
     ),
     **dict.fromkeys(("ps1", "bat", "cmd", "mk"), "this type of script is not supported"),
 }
-_INSTEAD: Final = f"{_ONE_BY_ONE}, then pass them to your app as variables with `fw run -- COMMAND`"
+_UNSUPPORTED_FILE_HINT: Final = f"{_SET_EACH_HINT}, then pass them to your app as variables with `fw run -- COMMAND`"
 # One of these is in the file of such a tool.
-_SPECIAL: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
+_TOOL_MARKERS: Final = (b'"auths"', b'"credHelpers"', b'"encrypted"', b'"object"', b"Config")
 _AUTHENTICATOR_KEYS: Final = re.compile(rb'"(?:[Ss]ecret|entry_type|slots|servicesEncrypted|kdfParams|salt)"')
 _ASSIGNMENT: Final = re.compile(r"[ \t]*(?:export[ \t]+)?(?P<name>[A-Za-z_][A-Za-z0-9_]*)(?P<space>[ \t]*)=")
 _SHELL: Final = re.compile(r"#!\s*/\S*?(?:/env\s+(?:-\S+\s+)?|/)(?:ba|da|k|z|)sh\b")
@@ -84,10 +84,12 @@ def detect_format(raw: bytes, file: str) -> Format:
     if not raw.strip():
         return registry.by_name("dotenv")  # an empty file has no values in any format
     document = Document(raw, file)
-    if (whole := next((what for pattern, what in _WHOLE.items() if pattern.match(document.text)), None)) is not None:
+    if (
+        whole := next((what for pattern, what in _SINGLE_SECRET_FILES.items() if pattern.match(document.text)), None)
+    ) is not None:
         raise ArgumentValueError(f"{file}: expected named values, found {whole}", hint=_WHOLE_HINT)
     if (unsupported := _UNSUPPORTED_EXTENSIONS.get(file.lower().rpartition(".")[2])) is not None:
-        raise ArgumentValueError(f"{file}: {unsupported}", hint=_INSTEAD)
+        raise ArgumentValueError(f"{file}: {unsupported}", hint=_UNSUPPORTED_FILE_HINT)
     if _ONE_VALUE.fullmatch(_COMMENTS.sub("", document.text).strip()):
         raise ArgumentValueError(f"{file}: expected named values, found a single value", hint=_WHOLE_HINT)
     names = _guess_formats(document)
@@ -116,7 +118,7 @@ def _match_signature(raw: bytes) -> str | None:
 
 def _detect_tool_format(raw: bytes, file: str) -> Format | None:
     """The format of the file's tool, if the content shows it and the name shows only JSON or YAML."""
-    if not any(mark in raw for mark in _SPECIAL) and not _AUTHENTICATOR_KEYS.search(raw):
+    if not any(mark in raw for mark in _TOOL_MARKERS) and not _AUTHENTICATOR_KEYS.search(raw):
         return None
     try:
         document = Document(raw, file)

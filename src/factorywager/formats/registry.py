@@ -106,7 +106,9 @@ class KeyRedactingFormat:
         if sops.is_encrypted(raw):
             found_values = sops.mark_unmovable(found_values)
         return [
-            found._replace(remarks=(*found.remarks, _INVISIBLE)) if _ODD.search(found.value) else found
+            found._replace(remarks=(*found.remarks, _INVISIBLE_REMARK))
+            if _INVISIBLE_CHARACTER.search(found.value)
+            else found
             for found in redact_keys(found_values)
         ]
 
@@ -153,7 +155,7 @@ class SelectedFieldsFormat:
         return self._form.read_values(raw, file, environment)
 
     def _has(self, found: FoundValue) -> bool:
-        last = _LAST.search(found.key)
+        last = _LAST_KEY_PART.search(found.key)
         names = (found.key, found.label or "", last[0].strip('"') if last else "")
         return not self._names.isdisjoint(map(str.casefold, names))
 
@@ -163,7 +165,7 @@ class SelectedColumnsFormat:
 
     def __init__(self, names: Sequence[str]) -> None:
         self._names = tuple(map(str.casefold, names))
-        self.name = _TABLE + format_row(names)
+        self.name = _CSV_PREFIX + format_row(names)
 
     def recognizes(self, file: str) -> bool:
         """No file: the user names the columns."""
@@ -178,11 +180,11 @@ class SelectedColumnsFormat:
         return csv.read_values(raw, file, environment, self._names)
 
 
-_TABLE: Final = "csv:"
-_ODD: Final = re.compile(r"[\u00a0\u200b-\u200d\u202f\u2060\ufeff]")
-_INVISIBLE: Final = "the value has a non-breaking space or an invisible character (often copied from a web page)"
+_CSV_PREFIX: Final = "csv:"
+_INVISIBLE_CHARACTER: Final = re.compile(r"[\u00a0\u200b-\u200d\u202f\u2060\ufeff]")
+_INVISIBLE_REMARK: Final = "the value has a non-breaking space or an invisible character (often copied from a web page)"
 _NO_FIELD: Final = "run `fw secret migrate --dry-run --all` to see the names in the file"
-_LAST: Final = re.compile(r'"(?:[^"\\]|\\.)*"\Z|[^.\[\]"]+\Z')
+_LAST_KEY_PART: Final = re.compile(r'"(?:[^"\\]|\\.)*"\Z|[^.\[\]"]+\Z')
 _AWS_SECRETS: Final = ("aws_secret_access_key", "aws_session_token", "aws_security_token")
 
 # Bundler writes BUNDLE_GEMS__EXAMPLE__COM for the login of gems.example.com, and others of its settings alike.
@@ -232,8 +234,8 @@ def by_name(name: str) -> Format:
     Raises:
         ArgumentValueError: there is none.
     """
-    if name.startswith(_TABLE):
-        return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_TABLE))))
+    if name.startswith(_CSV_PREFIX):
+        return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_CSV_PREFIX))))
     file_format = _FORMATS.get(name)
     if file_format is None:
         from ..model.suggestions import suggest_name
@@ -252,7 +254,7 @@ def with_secret_fields(file_format: Format, names: Sequence[str]) -> Format:
     if not names:
         return file_format
     return (
-        by_name(_TABLE + format_row(names))
+        by_name(_CSV_PREFIX + format_row(names))
         if file_format.name == csv.name
         else SelectedFieldsFormat(file_format, names)
     )

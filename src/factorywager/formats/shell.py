@@ -92,9 +92,9 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
 def _make_found(document: Document, occurrences: list[_Word], *, is_used: bool) -> FoundValue:
     last = occurrences[-1]
     same = [word for word in occurrences if word.value == last.value]
-    lines = (document.line(word.begin) for word in occurrences)
+    lines = (document.line_number_at(word.begin) for word in occurrences)
     remarks = [
-        *describe_duplicates(lines, "the last assignment that runs is used", alike=len(same) == len(occurrences))
+        *describe_duplicates(lines, "the last assignment that runs is used", same_value=len(same) == len(occurrences))
     ]
     if is_used and not last.is_computed:
         remarks.append("the script also reads this variable, and will get the replacement if you change the file")
@@ -107,8 +107,8 @@ def _make_found(document: Document, occurrences: list[_Word], *, is_used: bool) 
     return FoundValue(
         last.variable,
         last.value,
-        document.line(last.value_begin),
-        () if last.is_computed else tuple(document.place(word.value_begin, word.end, _write) for word in same),
+        document.line_number_at(last.value_begin),
+        () if last.is_computed else tuple(document.make_slot(word.value_begin, word.end, _write) for word in same),
         tuple(remarks),
         origin=_COMPUTED if last.is_computed else None,
         overridden_values=tuple(word.value for word in occurrences if word.value != last.value),

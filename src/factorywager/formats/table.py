@@ -24,7 +24,7 @@ DELIMITERS: Final = (",", "\t", ";", "|")
 
 _BREAK: Final = re.compile(r"\r\n|\n|\r")
 _SEPARATOR: Final = re.compile(r"\s*\"?sep=(?P<delimiter>[^\r\n\"])\"?[^\S\r\n]*(?:\r\n|\n|\r)", re.IGNORECASE)
-_PLAIN: Final = re.compile(r"[^\s\"',;\t|\\]+")
+_SAFE_UNQUOTED: Final = re.compile(r"[^\s\"',;\t|\\]+")
 _SPACED_QUOTE: Final = re.compile(r" +\"")
 _QUOTES_HINT: Final = "check for an unclosed quote, and double any quote inside a field"
 _MAX_PREVIEW_ROWS: Final = 10  # rows that are looked at for the names of the columns
@@ -68,7 +68,7 @@ class Layout(NamedTuple):
             try:
                 row = next(reader, None)
             except csv.Error:
-                line = document.line(self.begin) + (reader.line_num or 1) - 1
+                line = document.line_number_at(self.begin) + (reader.line_num or 1) - 1
                 document.reject_line(line, "invalid CSV", _QUOTES_HINT)
             if row is None:
                 return rows
@@ -78,13 +78,13 @@ class Layout(NamedTuple):
                 fields = zip(row, chain(spans, repeat((0, 0))), strict=False)
                 rows.append([self._field(document, text, *span) for text, span in fields])
 
-    def read(self, written: str) -> str:
+    def unescape(self, written: str) -> str:
         """The text within quotes, without its escapes."""
         return re.sub(r'\\(["\\])', r"\1", written) if self.is_escaped else written.replace('""', '"')
 
     def writer(self, *, is_quoted: bool) -> Callable[[str], bytes]:
         """Writes a field."""
-        return lambda text: self.write(text, is_quoted=is_quoted and self.is_spaced).encode()
+        return lambda text: self.format_field(text, is_quoted=is_quoted and self.is_spaced).encode()
 
     def line_writer(self, *, is_quoted: bool) -> Callable[[str], bytes]:
         """Writes a part of a field, which is a line or the end of one."""
@@ -92,7 +92,7 @@ class Layout(NamedTuple):
         def write(text: str) -> bytes:
             if "\n" in text or "\r" in text or text != text.strip():
                 raise make_unwritable_error("one line of a CSV field", "with a newline or surrounding spaces")
-            if not is_quoted and not _PLAIN.fullmatch(text):
+            if not is_quoted and not _SAFE_UNQUOTED.fullmatch(text):
                 raise make_unwritable_error("an unquoted field", "with spaces or separators")
             return (self._within_quotes(text) if is_quoted else text).encode()
 
@@ -108,14 +108,14 @@ class Layout(NamedTuple):
             written = document.text[begin:end]
             if not end or document.text[end : end + 1] not in ("", "\r", "\n", self.delimiter):
                 document.reject(begin, "invalid CSV", _QUOTES_HINT)
-            return Cell(self.read(written[1:-1]) if written.startswith('"') else written, begin, end)
+            return Cell(self.unescape(written[1:-1]) if written.startswith('"') else written, begin, end)
         if not self.is_spaced:
             return Cell(text, begin, end)
         return Cell(text.strip(" "), begin, max(begin, end - len(text) + len(text.rstrip(" "))))
 
-    def write(self, text: str, *, is_quoted: bool = False) -> str:
+    def format_field(self, text: str, *, is_quoted: bool = False) -> str:
         """A field, in quotes if it needs them, or if they are asked for."""
-        return text if _PLAIN.fullmatch(text) and not is_quoted else f'"{self._within_quotes(text)}"'
+        return text if _SAFE_UNQUOTED.fullmatch(text) and not is_quoted else f'"{self._within_quotes(text)}"'
 
     def _within_quotes(self, text: str) -> str:
         return re.sub(r'(["\\])', r"\\\1", text) if self.is_escaped else text.replace('"', '""')
@@ -139,7 +139,7 @@ class Layout(NamedTuple):
 
 def format_row(fields: Sequence[str]) -> str:
     """A line of CSV."""
-    return ",".join(Layout(",").write(field) for field in fields)
+    return ",".join(Layout(",").format_field(field) for field in fields)
 
 
 def read_row(line: str) -> list[str]:

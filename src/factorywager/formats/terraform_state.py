@@ -30,7 +30,7 @@ def read(document: Document, found_values: list[FoundValue]) -> list[FoundValue]
     prefixes = tuple(f"{begin}{sign}" for begin in sensitive_keys for sign in ".[")
     return [
         found._replace(
-            places=(),
+            slots=(),
             remarks=(),
             secret=found.secret or found.key in sensitive_keys or found.key.startswith(prefixes) or None,
         )

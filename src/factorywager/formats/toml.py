@@ -13,7 +13,7 @@ from ..errors import CorruptError
 from .document import Document, drop_unsafe_slots, is_key_too_long, join_key_path
 from .found import FoundValue
 from .nested import (
-    UNKNOWN,
+    UNLABELLED_FIELD,
     find_field_labels,
     find_true_paths,
     flatten_values,
@@ -57,9 +57,9 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             is_candidate = leaf.is_text and is_list_element(leaf.path)  # few are, and reading one again takes long
             pair = split_assignment(leaf.path, _text(document.text[leaf.begin : leaf.end])) if is_candidate else None
             name = None if pair is None else pair[0]
-            place = document.place(leaf.begin, leaf.end, make_assignment_writer(name, _write))
-            field = fields.get(leaf.path, UNKNOWN)
-            line = document.line(leaf.begin)
+            place = document.make_slot(leaf.begin, leaf.end, make_assignment_writer(name, _write))
+            field = fields.get(leaf.path, UNLABELLED_FIELD)
+            line = document.line_number_at(leaf.begin)
             found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
@@ -92,6 +92,6 @@ def parse_document(document: Document) -> dict[str, Any]:
         raise CorruptError(f"{document.file}: values are nested too deeply") from None
     except ValueError as error:  # TOMLDecodeError, and Python's limit on the digits of an integer
         where = _WHERE.search(str(error))
-        line = int(where[1]) if where else document.line(len(document.text))
+        line = int(where[1]) if where else document.line_number_at(len(document.text))
         document.reject_cr_line_endings()
         document.reject_syntax(line, f"invalid TOML: {describe_toml_error(str(error))}", "fix the line and try again")

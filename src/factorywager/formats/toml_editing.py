@@ -26,11 +26,11 @@ def insert_strings(text: str, path: TomlPath, index: int, values: Sequence[str],
     walk = TomlWalk(text)
     leaves = {leaf.path: leaf for leaf in walk.leaves()}
     written = ", ".join(map(format_toml_value, values))
-    if (at := walk.keys.get((*path, index))) is not None:
+    if (at := walk.key_offsets.get((*path, index))) is not None:
         return f"{text[:at]}{written}, {text[at:]}"
-    if path in walk.keys and (opening := _OPENING.search(text, walk.keys[path])):
+    if path in walk.key_offsets and (opening := _OPENING.search(text, walk.key_offsets[path])):
         return text[: opening.end()] + written + text[opening.end() :]
-    key, end = walk.keys[*path[:-1], sibling], leaves[*path[:-1], sibling].end
+    key, end = walk.key_offsets[*path[:-1], sibling], leaves[*path[:-1], sibling].end
     start = text.rfind("\n", 0, key) + 1
     if re.match(r"[ \t]*[,}]", text[end:]):  # an inline table
         return f"{text[:end]}, {path[-1]} = [{written}]{text[end:]}"

@@ -48,11 +48,11 @@ class TomlWalk:
     """Scans a document that `tomllib` has accepted, and records the offsets of its keys and values.
 
     Attributes:
-        keys: the first position of each key, table and element; complete after `leaves`.
+        key_offsets: the first position of each key, table and element; complete after `leaves`.
     """
 
     def __init__(self, text: str) -> None:
-        self.keys: dict[TomlPath, int] = {}
+        self.key_offsets: dict[TomlPath, int] = {}
         self._text = text
         self._at = 0
         self._lists: dict[TomlPath, int] = {}  # the number of [[path]] so far, minus one
@@ -76,8 +76,8 @@ class TomlWalk:
         path = (*self._resolve_path([part for part, _ in key[:-1]]), key[-1][0])
         self._lists[path] = self._lists.get(path, -1) + 1
         element = (*path, self._lists[path])
-        self.keys.setdefault(path, begin)
-        self.keys[element] = begin
+        self.key_offsets.setdefault(path, begin)
+        self.key_offsets[element] = begin
         return element
 
     def _record_key(self, key: list[tuple[str, int]], table: TomlPath | None = None) -> TomlPath:
@@ -85,7 +85,7 @@ class TomlWalk:
         path: TomlPath = table or ()
         for part, begin in key:
             path = (*path, part)
-            self.keys.setdefault(path, begin)
+            self.key_offsets.setdefault(path, begin)
             if table is None and path in self._lists:  # a list of tables within it stands for its last table
                 path = (*path, self._lists[path])
         return path
@@ -107,7 +107,7 @@ class TomlWalk:
         if self._consume("["):
             count = 0
             while not self._consume("]"):
-                self.keys[*path, count] = self._at
+                self.key_offsets[*path, count] = self._at
                 yield from self._value((*path, count))
                 self._consume(",")
                 count += 1

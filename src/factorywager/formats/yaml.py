@@ -24,13 +24,13 @@ from .document import (
     join_key_path,
 )
 from .found import FoundValue, ValueOrigin
-from .nested import UNKNOWN, find_field_labels, make_assignment_writer, split_assignment
+from .nested import UNLABELLED_FIELD, find_field_labels, make_assignment_writer, split_assignment
 
 name = "yaml"
 
 _PROPERTIES: Final = re.compile(r"(?:[&!]\S*\s+)*")
 # types that YAML 1.1 gives a plain scalar; dates and all others stay as they are written
-_NO_TEXT: Final = ("tag:yaml.org,2002:null", "tag:yaml.org,2002:bool", "tag:yaml.org,2002:merge")
+_NON_STRING_TAGS: Final = ("tag:yaml.org,2002:null", "tag:yaml.org,2002:bool", "tag:yaml.org,2002:merge")
 _TEXT: Final = "tag:yaml.org,2002:str"
 _TRUE: Final = ("true", "yes", "on")
 
@@ -80,10 +80,10 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return manifests.read_values(values(read_leaves(Document(raw, file))))
+    return manifests.read_values(index_values(read_leaves(Document(raw, file))))
 
 
-def values(leaves: list[YamlLeaf]) -> dict[str, str]:
+def index_values(leaves: list[YamlLeaf]) -> dict[str, str]:
     """The values by key."""
     return {join_key_path(leaf.path): leaf.value for leaf in leaves}
 
@@ -100,21 +100,23 @@ def make_found_values(
     fields = find_field_labels({leaf.path: leaf.value for leaf in leaves}, true_paths)
     found_values = []
     for key, occurrences in leaves_by_key.items():
-        found, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNKNOWN)
+        found, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNLABELLED_FIELD)
         found_values.append(found._replace(label=found.label or field.name, secret=field.secret))
     return found_values
 
 
 def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> FoundValue:
     last = occurrences[-1]
-    lines = (document.line(leaf.begin) for leaf in occurrences)
+    lines = (document.line_number_at(leaf.begin) for leaf in occurrences)
     alike = all(leaf.value == last.value for leaf in occurrences)
-    remarks = [*describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", alike=alike)]
+    remarks = [
+        *describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", same_value=alike)
+    ]
     origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", is_external=True)
     found = FoundValue(
         key,
         last.value,
-        document.line(last.begin),
+        document.line_number_at(last.begin),
         label=last.name,
         origin=origin,
         overridden_values=tuple(leaf.value for leaf in occurrences if leaf.value != last.value),
@@ -125,11 +127,11 @@ def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> Fo
     if not last.is_text:
         remarks.append("the value is not a string, but a replacement will be written as one")
     places = tuple(
-        document.place(leaf.begin, leaf.end, make_assignment_writer(leaf.name, _write))
+        document.make_slot(leaf.begin, leaf.end, make_assignment_writer(leaf.name, _write))
         for leaf in occurrences
         if leaf.value == last.value and leaf.alias_of is None
     )
-    return found._replace(places=places, remarks=tuple(remarks))
+    return found._replace(slots=places, remarks=tuple(remarks))
 
 
 def _write(text: str) -> bytes:
@@ -251,7 +253,7 @@ class _LeafCollector:
 
     def _scalar(self, event: Any, path: KeyPath) -> None:
         tag = event.tag or self._resolver.resolve(yaml.ScalarNode, event.value, event.implicit)
-        if tag in _NO_TEXT:
+        if tag in _NON_STRING_TAGS:
             if event.value.lower() in _TRUE:
                 self.true_paths.append(path)
             return

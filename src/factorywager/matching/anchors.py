@@ -14,12 +14,12 @@ from typing import Final, NamedTuple
 from .escapes import list_spellings, split_characters
 from .forms import EncodedForm, MatchMode
 
-_PIECE: Final = 16  # bytes
-_WHOLE: Final = 2 * _PIECE  # the longest form that is searched for as a whole
+_ANCHOR_BYTES: Final = 16  # bytes
+_MAX_EXACT_BYTES: Final = 2 * _ANCHOR_BYTES  # the longest form that is searched for as a whole
 _RUN: Final = re.compile(rb"[A-Za-z0-9]+")  # characters that no encoder of text escapes
-_UNBROKEN: Final = 16  # bytes of a run that is searched for in two halves: the end of a line hits only one of them
+_MIN_SPLIT_RUN: Final = 16  # bytes of a run that is searched for in two halves: the end of a line hits only one of them
 _LONG_RUN: Final = 8  # bytes; a shorter one is searched for together with what stands beside it
-HEADS: Final = (5, 3)  # bytes; the shortest value has six characters, with escapes among them
+PREFIX_LENGTHS: Final = (5, 3)  # bytes; the shortest value has six characters, with escapes among them
 _SHORT_RUN: Final = 5  # bytes; a shorter one occurs too often by chance, and is searched for with escapes beside it
 _MAX_NUMBERS: Final = 6
 _MAX_ESCAPES: Final = 3  # characters that may be escaped, in one piece: their forms multiply
@@ -63,7 +63,7 @@ class Anchor(NamedTuple):
 
 def iter_anchors(form: EncodedForm) -> Iterator[Anchor]:
     """Yield search patterns for a form: wherever the form occurs, at least one of them does."""
-    return _MAKERS[form.mode](form)
+    return _ANCHOR_BUILDERS[form.mode](form)
 
 
 def iter_anchor_prefixes(form: EncodedForm) -> Iterator[bytes]:
@@ -76,12 +76,14 @@ def iter_anchor_prefixes(form: EncodedForm) -> Iterator[bytes]:
         begin, end = _window(units)
         part = b"".join(units[begin:end])
         at, size = _longest_run(part)
-        yield part[at : at + HEADS[1]].lower() if size >= HEADS[1] else b""
+        yield part[at : at + PREFIX_LENGTHS[1]].lower() if size >= PREFIX_LENGTHS[1] else b""
         return
-    for anchor in _MAKERS[form.mode](form):
+    for anchor in _ANCHOR_BUILDERS[form.mode](form):
         text = anchor.pattern.text
         size = len(text)
-        yield text[: HEADS[0] if size >= HEADS[0] else HEADS[1] if size >= HEADS[1] else 0].lower()
+        yield text[
+            : PREFIX_LENGTHS[0] if size >= PREFIX_LENGTHS[0] else PREFIX_LENGTHS[1] if size >= PREFIX_LENGTHS[1] else 0
+        ].lower()
 
 
 def _longest_run(text: bytes) -> tuple[int, int]:
@@ -96,8 +98,8 @@ def escape_literal(text: bytes) -> str:
 
 
 def _anchor_exact(form: EncodedForm) -> Iterator[Anchor]:
-    begin = max(0, len(form.text) // 2 - _PIECE)
-    piece = form.text[begin : begin + _WHOLE]
+    begin = max(0, len(form.text) // 2 - _ANCHOR_BYTES)
+    piece = form.text[begin : begin + _MAX_EXACT_BYTES]
     yield Anchor(SearchPattern(piece), begin + len(piece))
 
 
@@ -107,19 +109,19 @@ def _anchor_wrapped(form: EncodedForm) -> Iterator[Anchor]:
     They are adjacent, or the halves of a short form; of an odd number of characters, both have the one in the middle.
     """
     text = form.text
-    if len(text) < _PIECE:
+    if len(text) < _ANCHOR_BYTES:
         half = (len(text) + 1) // 2
         yield Anchor(SearchPattern(text[:half]), half)
         yield Anchor(SearchPattern(text[-half:]), len(text))
         return
-    half = min(_PIECE, len(text) // 2)
+    half = min(_ANCHOR_BYTES, len(text) // 2)
     begin = _find_alphanumeric_run(text, 2 * half)
     for at in (begin, begin + half):
         yield Anchor(SearchPattern(text[at : at + half]), at + half)
 
 
 def _anchor_encoded(form: EncodedForm) -> Iterator[Anchor]:
-    size = min(_PIECE, len(form.text))
+    size = min(_ANCHOR_BYTES, len(form.text))
     begin = _find_alphanumeric_run(form.text, size)
     yield Anchor(SearchPattern(form.text[begin : begin + size]), begin + size)
 
@@ -129,7 +131,7 @@ def _find_alphanumeric_run(text: bytes, size: int) -> int:
     middle = (len(text) - size) // 2
     if text[middle : middle + size].isalnum():
         return middle
-    begins = sorted(range(len(text) - size + 1), key=lambda begin: abs(begin - middle))[: 4 * _PIECE]
+    begins = sorted(range(len(text) - size + 1), key=lambda begin: abs(begin - middle))[: 4 * _ANCHOR_BYTES]
     return next((begin for begin in begins if text[begin : begin + size].isalnum()), middle)
 
 
@@ -139,7 +141,7 @@ def _anchor_digits(form: EncodedForm) -> Iterator[Anchor]:
     per_pair = 2 + len(form.separator)
     is_wide = 0 in value
     may_wrap = form.separator in (b" ", b":", b",", b", 0x") or not (form.separator or is_wide)  # broken into lines
-    count = max(2, min(size // 2 if may_wrap else size, -(-_PIECE // per_pair)))
+    count = max(2, min(size // 2 if may_wrap else size, -(-_ANCHOR_BYTES // per_pair)))
     begin = max(0, size // 2 - count) if may_wrap else (size - count) // 2
     if is_wide:
         begin |= 1  # the engine needs a tenth of a second more for several texts that end with the digits of a NUL
@@ -162,10 +164,10 @@ def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
     value = form.text
     begin, size = _longest_run(value)
     end = begin + size
-    if size >= _UNBROKEN:
-        begin = max(begin, (begin + end) // 2 - _PIECE)
-        middle = begin + min(_PIECE, (end - begin) // 2)
-        end = min(end, middle + _PIECE)
+    if size >= _MIN_SPLIT_RUN:
+        begin = max(begin, (begin + end) // 2 - _ANCHOR_BYTES)
+        middle = begin + min(_ANCHOR_BYTES, (end - begin) // 2)
+        end = min(end, middle + _ANCHOR_BYTES)
         yield Anchor(SearchPattern(value[begin:middle]), middle)
         yield Anchor(SearchPattern(value[middle:end]), end)
     elif size >= _LONG_RUN or size == len(value):
@@ -187,7 +189,7 @@ def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
 
 def survives_line_breaks(form: EncodedForm) -> bool:
     """Whether a line that is broken anywhere leaves a piece whole: the ends of lines need not be searched for."""
-    return form.mode is not MatchMode.TEXT or _longest_run(form.text)[1] >= _UNBROKEN
+    return form.mode is not MatchMode.TEXT or _longest_run(form.text)[1] >= _MIN_SPLIT_RUN
 
 
 def _one_of(text: bytes, byte: int) -> str:
@@ -226,7 +228,7 @@ def _window(units: list[bytes]) -> tuple[int, int]:
         begin = escapes = 0
         for end, unit in enumerate(units, 1):
             escapes += not unit.isalnum()
-            while escapes > max_escapes or end - begin > _PIECE:
+            while escapes > max_escapes or end - begin > _ANCHOR_BYTES:
                 escapes -= not units[begin].isalnum()
                 begin += 1
             if end - begin > found[1] - found[0]:
@@ -244,17 +246,17 @@ def _anchor_utf16(form: EncodedForm) -> Iterator[Anchor]:
     end = begin + size
     if size < 3:
         begin, end = max(0, len(value) // 2 - 2), len(value) // 2 + 2
-    end = min(end, begin + _PIECE)
+    end = min(end, begin + _ANCHOR_BYTES)
     yield Anchor(SearchPattern(value[begin:end].decode().encode("utf-16-le")[:-1]), end)
 
 
-_MAKERS: Final = {
+_ANCHOR_BUILDERS: Final = {
     MatchMode.EXACT: _anchor_exact,
     MatchMode.ENCODED: _anchor_encoded,
     MatchMode.TEXT: _anchor_text,
-    MatchMode.WIDE: _anchor_utf16,
+    MatchMode.UTF16: _anchor_utf16,
     MatchMode.WRAPPED: _anchor_wrapped,
-    MatchMode.DIGITS: _anchor_digits,
-    MatchMode.NUMBERS: _anchor_numbers,
+    MatchMode.HEX: _anchor_digits,
+    MatchMode.DECIMAL: _anchor_numbers,
     MatchMode.OCTAL: _anchor_numbers,
 }

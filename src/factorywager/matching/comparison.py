@@ -17,13 +17,13 @@ from typing import Final, NamedTuple
 from .escapes import list_escapes
 from .forms import MatchMode
 from .notations import (
+    ESCAPE_READERS,
     GAP_START_BYTES,
+    MAX_DECODINGS,
     MAX_ESCAPE_LENGTH,
-    MAX_READINGS,
     MAX_TAGS_LENGTH,
     NOTATIONS,
     PLAIN,
-    READERS,
     WRAPPED,
     Data,
     find_gap_ends,
@@ -51,7 +51,7 @@ _NUMBERS_BACK: Final = [re.compile(rb"[ \t\r\n,;&#\\]{0,40}([0-9]{1,3})0{0,4}(?!
 _OCTALS: Final = [re.compile(rb"\\{0,8}([0-7]{3}|[0-7]{1,2}(?![0-7]))")]
 _OCTALS_BACK: Final = [re.compile(rb"\\{0,8}([0-7]{1,3})")]
 _CUT_OFF_DIGITS: Final = re.compile(rb"[ \t\r\n:;,.\"'+{}()\[\]%&#=\\xXu-]*[0-9A-Fa-f]{0,3}")
-_PER_PAIR: Final = 48  # bytes: a separator, and a broken line
+_MAX_PAIR_BYTES: Final = 48  # bytes: a separator, and a broken line
 
 _EXPRESSIONS: Final = {16: (_PAIRS, _PAIRS_BACK), 10: (_NUMBERS, _NUMBERS_BACK), 8: (_OCTALS, _OCTALS_BACK)}
 
@@ -75,10 +75,10 @@ class DigitMatcher:
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
         """See `TextMatcher.match_forward`; the notation is not known."""
         for number, byte in enumerate(self._value[index:], index):
-            ends = (pair.match(data, at, at + _PER_PAIR) for pair in self._forward_patterns)
+            ends = (pair.match(data, at, at + _MAX_PAIR_BYTES) for pair in self._forward_patterns)
             end = next((found.end() for found in ends if found and int(found[1], self._base) == byte), None)
             if end is None:
-                if len(data) - at < _PER_PAIR and _CUT_OFF_DIGITS.fullmatch(data, at):
+                if len(data) - at < _MAX_PAIR_BYTES and _CUT_OFF_DIGITS.fullmatch(data, at):
                     self.partial_length = number
                 return None
             at = end
@@ -88,7 +88,7 @@ class DigitMatcher:
         """See `TextMatcher.match_backward`; the notation is not known."""
         value, base = self._value, self._base
         for left in range(index - 1, -1, -1):
-            text = bytes(data[max(0, at - _PER_PAIR) : at])[::-1]
+            text = bytes(data[max(0, at - _MAX_PAIR_BYTES) : at])[::-1]
             begins = (pair.match(text) for pair in self._backward_patterns)
             size = next((found.end() for found in begins if found and int(found[1][::-1], base) == value[left]), None)
             if size is None:
@@ -99,9 +99,9 @@ class DigitMatcher:
 
 _ENDS_GAP: Final = frozenset(b" \t\r\n\\nrt-+#>|*;/?mK\a\"'`")
 _ENDS_TAG: Final = 0x3E
-_CERTAIN: Final = frozenset(b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz") - _ENDS_GAP
+_UNAMBIGUOUS_BYTES: Final = frozenset(b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz") - _ENDS_GAP
 # A colour or the end of a broken line that is cut off.
-_CUT_OFF: Final = re.compile(rb"\x1b(?:[\[\]][0-9;:]*\x1b?)?|=[ \t]*\r?|\\+\r?")
+_TRUNCATED_ESCAPE: Final = re.compile(rb"\x1b(?:[\[\]][0-9;:]*\x1b?)?|=[ \t]*\r?|\\+\r?")
 _RUN: Final = re.compile(rb"\\+")
 
 
@@ -130,7 +130,7 @@ class TextMatcher:
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
         """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation."""
         value, size = self._value, len(data)
-        while index < len(value) and at < size and data[at] == value[index] and data[at] not in READERS:
+        while index < len(value) and at < size and data[at] == value[index] and data[at] not in ESCAPE_READERS:
             at, index = at + 1, index + 1  # there is one reading
         states: dict[int, frozenset[str]] = {at: frozenset()}
         waiting: dict[int, dict[int, frozenset[str]]] = {}
@@ -151,7 +151,7 @@ class TextMatcher:
                         if end not in reached:
                             reached[end] = notations
                             todo.append(end)
-                if byte not in READERS:
+                if byte not in ESCAPE_READERS:
                     continue
                 if size - position < MAX_ESCAPE_LENGTH and self._is_cut_off(bytes(data[position:]), value[index]):
                     self.partial_length = index
@@ -170,8 +170,8 @@ class TextMatcher:
                             waiting.setdefault(index + len(text), {}).setdefault(end, notations | {kind})
             if not states and not waiting:
                 return None
-            if len(states) > MAX_READINGS:
-                states = dict(sorted(states.items())[:MAX_READINGS])
+            if len(states) > MAX_DECODINGS:
+                states = dict(sorted(states.items())[:MAX_DECODINGS])
             index += 1
         states = {**waiting.pop(len(value), {}), **states}
         if not states:
@@ -182,7 +182,12 @@ class TextMatcher:
     def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
         """Match ``value[:index]`` in ``data`` up to ``at``. Return the match's start and its notation."""
         value = self._value
-        while 1 < index < len(value) and value[index] != 0x0A and at and data[at - 1] == value[index - 1] in _CERTAIN:
+        while (
+            1 < index < len(value)
+            and value[index] != 0x0A
+            and at
+            and data[at - 1] == value[index - 1] in _UNAMBIGUOUS_BYTES
+        ):
             at, index = at - 1, index - 1  # there is one reading
         reached: list[dict[int, frozenset[str]]] = [{} for _ in range(index + 1)]
         reached[index][at] = frozenset()
@@ -205,8 +210,8 @@ class TextMatcher:
                             todo.append(begin)
                     elif left >= len(text) and value[left - len(text) : left] == text:
                         reached[left - len(text)].setdefault(begin, notations | {kind})
-            if len(reached[left - 1]) > MAX_READINGS:
-                reached[left - 1] = dict(sorted(reached[left - 1].items())[-MAX_READINGS:])
+            if len(reached[left - 1]) > MAX_DECODINGS:
+                reached[left - 1] = dict(sorted(reached[left - 1].items())[-MAX_DECODINGS:])
             reached[left] = {}
             if not any(reached[max(0, left - 5) : left]):
                 return None
@@ -233,7 +238,7 @@ class TextMatcher:
             return  # letters and digits are not escaped; only a broken line can be here
         reach = MAX_TAGS_LENGTH if self._may_wrap and last == _ENDS_TAG else MAX_ESCAPE_LENGTH
         for begin in range(at - 1, max(-1, at - 1 - reach), -1):
-            if data[begin] in READERS:
+            if data[begin] in ESCAPE_READERS:
                 for text, end, kind in self._iter_decodings(data, begin):
                     if end == at and (not is_plain or not text):
                         yield begin, text, kind
@@ -243,7 +248,7 @@ class TextMatcher:
 
 def _is_cut_off(tail: bytes, byte: int) -> bool:
     """Whether data ends within something that may stand for a byte of a value."""
-    if _CUT_OFF.fullmatch(tail):
+    if _TRUNCATED_ESCAPE.fullmatch(tail):
         return True
     short = _RUN.sub(b"\\\\", tail)
     return any(len(short) < len(encoding) and encoding.startswith(short) for encoding in _list_encodings(byte))
@@ -262,10 +267,10 @@ def _choose_notation(kinds: frozenset[str]) -> str:
 
 
 MAX_EXPANSION: Final = 8  # bytes that one byte of a value may take in text: `0xa1, `, `\\\\u00e4`
-CONTEXT: Final = 256  # bytes more: white space, and bytes that show what a form is part of
+CONTEXT_BYTES: Final = 256  # bytes more: white space, and bytes that show what a form is part of
 
-BASES: Final = {MatchMode.DIGITS: 16, MatchMode.NUMBERS: 10, MatchMode.OCTAL: 8}  # of numbers of bytes
-_LITERAL: Final = frozenset(MatchMode) - BASES.keys() - {MatchMode.WIDE}  # whose own bytes can stand in the data
+BASES: Final = {MatchMode.HEX: 16, MatchMode.DECIMAL: 10, MatchMode.OCTAL: 8}  # of numbers of bytes
+_LITERAL: Final = frozenset(MatchMode) - BASES.keys() - {MatchMode.UTF16}  # whose own bytes can stand in the data
 
 
 class FormMatch(NamedTuple):
@@ -293,14 +298,14 @@ def match_form(view: memoryview, text: Data, mode: MatchMode, until: int, end: i
         return FormMatch(begin, begin + len(text), PLAIN)
     if mode is MatchMode.EXACT:
         return None
-    if mode is MatchMode.WIDE:
+    if mode is MatchMode.UTF16:
         return _match_utf16(view, text, until, end)
     return _match_escaped(view, text, mode, until, end)
 
 
 def _match_escaped(view: memoryview, text: Data, mode: MatchMode, until: int, end: int) -> FormMatch | None:
     matcher = make_matcher(text, mode)
-    spread = MAX_EXPANSION * len(text) + CONTEXT
+    spread = MAX_EXPANSION * len(text) + CONTEXT_BYTES
     low, high = max(0, end - spread), min(len(view), end + spread)
     data = view[low:high].tobytes()
     forward = matcher.match_forward(data, end - low, until)
@@ -315,7 +320,7 @@ def _match_escaped(view: memoryview, text: Data, mode: MatchMode, until: int, en
 
 def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatch | None:
     """Like `_match_escaped`, for UTF-16: compare only the bytes that are not NUL."""
-    spread = 2 * (MAX_EXPANSION * len(text) + CONTEXT)
+    spread = 2 * (MAX_EXPANSION * len(text) + CONTEXT_BYTES)
     low = max((end - 1) % 2, end - 1 - spread)
     low += (end - 1 - low) % 2
     data = view[low : end + spread].tobytes()

@@ -42,14 +42,14 @@ _PAIR: Final = re.compile(
     r"[\s;]*(?P<name>[A-Za-z_][^=;{}\"'\n]{0,99}?)\s*=\s*"
     r"(?P<value>(?:\{(?:[^}]++|\}\})*+\}|\"(?:[^\"]++|\"\")*+\"|'(?:[^']++|'')*+')(?=\s*(?:;|\Z))|(?![\"'])[^;]*?(?=\s*(?:;|\Z)))"
 )
-_ENDS: Final = {"{": "}", '"': '"', "'": "'"}
-_SAFE: Final = re.compile(r"[^\s;=\"'{}]+(?: [^\s;=\"'{}]+)*")
+_CLOSING_QUOTES: Final = {"{": "}", '"': '"', "'": "'"}
+_NEEDS_NO_QUOTES: Final = re.compile(r"[^\s;=\"'{}]+(?: [^\s;=\"'{}]+)*")
 _ODBC_SIGNS: Final = re.compile(r"(?i)(?:\A|;)\s*(?:driver|dsn)\s*=|\Ajdbc:|\Asqlserver:")
 _CONNINFO: Final = re.compile(
     r"\s*(?P<name>[A-Za-z_][A-Za-z0-9_.]{0,99})\s*=\s*(?P<value>'(?:[^'\\]|\\.)*+'(?=\s|\Z)|(?!')(?:[^\s\\]|\\.)*+)",
     re.DOTALL,
 )
-_LISTED: Final = re.compile(r"(?:\A|,)\s*(?P<name>[A-Za-z][A-Za-z0-9_ ]{0,99}?)\s*=\s*(?P<value>[^,]*)")
+_COMMA_PAIR: Final = re.compile(r"(?:\A|,)\s*(?P<name>[A-Za-z][A-Za-z0-9_ ]{0,99}?)\s*=\s*(?P<value>[^,]*)")
 _ADDRESS: Final = re.compile(
     r"(?P<user>[^:/@\s]{1,128}):(?P<password>.+)@(?:[a-z0-9]*\([^()]*\)|[A-Za-z0-9.-]*(?::[0-9]+)?)(?:/[^/\s]*)?"
 )
@@ -77,7 +77,7 @@ def looks_like_key(text: str) -> bool:
     return _KEY.fullmatch(text) is not None and _WORDS.fullmatch(text) is None and entropy(text) >= _MIN_ENTROPY
 
 
-def _member(
+def _make_member(
     document: Document,
     name: str,
     span: tuple[int, int],
@@ -88,8 +88,8 @@ def _member(
     short = re.sub(r"[\s_-]", "", name).lower()
     if secret is None:
         secret = True if short in _PASSWORDS else False if short in _PUBLIC else None
-    place = document.place(*span, lambda new: write(new).encode())
-    return FoundValue(name, read(document.text[slice(*span)]), places=(place,), secret=secret)
+    place = document.make_slot(*span, lambda new: write(new).encode())
+    return FoundValue(name, read(document.text[slice(*span)]), slots=(place,), secret=secret)
 
 
 def _percent_encode(text: str) -> str:
@@ -106,27 +106,27 @@ def _url(document: Document) -> Iterator[FoundValue]:
         return
     name, account = scheme["name"].lower(), find_userinfo(text)
     has_pairs = scheme["jdbc"] is not None or name == "sqlserver"
-    yield _member(document, "scheme", scheme.span("name"), str, str, False)
+    yield _make_member(document, "scheme", scheme.span("name"), str, str, False)
     if account is not None:
-        yield from _account(document, *account, name)
+        yield from _parse_userinfo(document, *account, name)
     begin = scheme.end() if account is None else account[1] + 1
     end = min(
         (at for mark in ("/?#;" if has_pairs else "/?#") if (at := text.find(mark, begin)) >= 0), default=len(text)
     )
-    yield _member(document, "host", (begin, end), unquote, _percent_encode, False)
+    yield _make_member(document, "host", (begin, end), unquote, _percent_encode, False)
     yield from _read_path_and_query(document, end, name, has_pairs=has_pairs)
 
 
-def _account(document: Document, begin: int, end: int, scheme: str) -> Iterator[FoundValue]:
+def _parse_userinfo(document: Document, begin: int, end: int, scheme: str) -> Iterator[FoundValue]:
     colon = document.text.find(":", begin, end)
     user = (begin, end if colon < 0 else colon)
     name = unquote(document.text[slice(*user)])
     password = "" if colon < 0 else document.text[colon + 1 : end]
     # a token alone logs in: https://TOKEN@…, https://TOKEN:x-oauth-basic@…
     is_token = scheme in _WEB and password in ("", "x-oauth-basic") and looks_like_key(name)
-    yield _member(document, "user", user, unquote, _percent_encode, is_token)
+    yield _make_member(document, "user", user, unquote, _percent_encode, is_token)
     if colon >= 0:
-        yield _member(document, "password", (colon + 1, end), unquote, _percent_encode, not is_token)
+        yield _make_member(document, "password", (colon + 1, end), unquote, _percent_encode, not is_token)
 
 
 def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Iterator[FoundValue]:
@@ -139,13 +139,13 @@ def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs:
     for part in re.compile(r"[^/]+").finditer(text, at, end):
         is_last = text.find("/", part.end(), end - 1) < 0
         is_secret = scheme in _WEB and looks_like_key(unquote(part[0])) and (is_last or not UUID.fullmatch(part[0]))
-        yield _member(document, "path", part.span(), unquote, _percent_encode, is_secret)
+        yield _make_member(document, "path", part.span(), unquote, _percent_encode, is_secret)
     if end < len(text) and text[end] in ";:":
-        yield from _members(document, _PAIR, end + 1, unquote_value, _make_quoter(text))
+        yield from _parse_pairs(document, _PAIR, end + 1, unquote_value, _make_quoter(text))
         return
     decode = unquote if scheme in _LIBPQ else _decode_form_value
     for found in _PARAMETER.finditer(text, end + 1):
-        yield _member(document, unquote(found[1].lstrip("?#")), found.span(2), decode, _percent_encode)
+        yield _make_member(document, unquote(found[1].lstrip("?#")), found.span(2), decode, _percent_encode)
 
 
 def _decode_form_value(text: str) -> str:
@@ -156,7 +156,7 @@ def _decode_form_value(text: str) -> str:
 # --- connection strings ----------------------------------------------------------------------------
 
 
-def _members(
+def _parse_pairs(
     document: Document,
     pattern: re.Pattern[str],
     begin: int,
@@ -167,7 +167,7 @@ def _members(
     found_values, at = [], begin
     while (found := pattern.match(document.text, at)) is not None:
         written = found["value"]
-        found_values.append(_member(document, found["name"], found.span("value"), read, partial(write, written)))
+        found_values.append(_make_member(document, found["name"], found.span("value"), read, partial(write, written)))
         at = found.end()
     if not document.text[at:].strip("; \t\r\n"):
         yield from found_values
@@ -175,12 +175,12 @@ def _members(
 
 def _pairs(document: Document) -> Iterator[FoundValue]:
     if ";" in document.text and "=" in document.text:
-        yield from _members(document, _PAIR, 0, unquote_value, _make_quoter(document.text))
+        yield from _parse_pairs(document, _PAIR, 0, unquote_value, _make_quoter(document.text))
 
 
 def unquote_value(text: str) -> str:
     """A value of a connection string without its quotes."""
-    end = _ENDS.get(text[:1])
+    end = _CLOSING_QUOTES.get(text[:1])
     return text[1:-1].replace(end * 2, end) if end and len(text) > 1 and text.endswith(end) else text
 
 
@@ -189,10 +189,10 @@ def _make_quoter(text: str) -> Callable[[str, str], str]:
     default_quote = "{" if _ODBC_SIGNS.search(text) else '"'
 
     def write(old: str, new: str) -> str:
-        mark = old[:1] if unquote_value(old) != old else "" if _SAFE.fullmatch(new) else default_quote
+        mark = old[:1] if unquote_value(old) != old else "" if _NEEDS_NO_QUOTES.fullmatch(new) else default_quote
         if not mark:
             return new
-        return f"{mark}{new.replace(_ENDS[mark], 2 * _ENDS[mark])}{_ENDS[mark]}"
+        return f"{mark}{new.replace(_CLOSING_QUOTES[mark], 2 * _CLOSING_QUOTES[mark])}{_CLOSING_QUOTES[mark]}"
 
     return write
 
@@ -210,7 +210,7 @@ def _conninfo(document: Document) -> Iterator[FoundValue]:
             return new
         return "'" + re.sub(r"(['\\])", r"\\\1", new) + "'"
 
-    found_values = list(_members(document, _CONNINFO, 0, read, write))
+    found_values = list(_parse_pairs(document, _CONNINFO, 0, read, write))
     if len(found_values) > 1:
         yield from found_values
 
@@ -219,15 +219,17 @@ def _read_comma_list(document: Document) -> Iterator[FoundValue]:
     text = document.text
     if "," in text and "=" in text:
         if "=" not in (first := text.partition(",")[0]):
-            yield _member(document, "host", (0, len(first)), str, str, False)
-        for found in _LISTED.finditer(text):
-            yield _member(document, found["name"], found.span("value"), str, _make_checked_writer(",", "a list"))
+            yield _make_member(document, "host", (0, len(first)), str, str, False)
+        for found in _COMMA_PAIR.finditer(text):
+            yield _make_member(document, found["name"], found.span("value"), str, _make_checked_writer(",", "a list"))
 
 
 def _query(document: Document) -> Iterator[FoundValue]:
     if re.fullmatch(r"\??[^=&\s]+=[^&\s]*(?:&[^=&\s]+=[^&\s]*)+", document.text):
         for found in _PARAMETER.finditer(document.text):
-            yield _member(document, unquote(found[1].lstrip("?")), found.span(2), _decode_form_value, _percent_encode)
+            yield _make_member(
+                document, unquote(found[1].lstrip("?")), found.span(2), _decode_form_value, _percent_encode
+            )
 
 
 # --- logins ----------------------------------------------------------------------------------------
@@ -244,8 +246,8 @@ def _oracle(document: Document) -> Iterator[FoundValue]:
                 else '"' + _make_checked_writer('"', "an Oracle connection string")(new) + '"'
             )
 
-        yield _member(document, "user", found.span("user"), str, str, False)
-        yield _member(document, "password", found.span("password"), unquote_value, write, True)
+        yield _make_member(document, "user", found.span("user"), str, str, False)
+        yield _make_member(document, "password", found.span("password"), unquote_value, write, True)
 
 
 def _header(document: Document) -> Iterator[FoundValue]:
@@ -255,19 +257,19 @@ def _header(document: Document) -> Iterator[FoundValue]:
     kind, span = found["kind"].lower(), found.span("value")
     login = decode_base64_text(found["value"]) if kind == "basic" else None
     if login is None or ":" not in login:
-        yield _member(document, kind, span, str, _make_checked_writer(" ", "a header"), True)
+        yield _make_member(document, kind, span, str, _make_checked_writer(" ", "a header"), True)
         return
     user, _, password = login.partition(":")
     write = make_base64_writer(str.encode)
-    place = document.place(*span, lambda new: write(f"{user}:{new}"))
-    yield FoundValue("password", password, places=(place,), secret=True)
+    place = document.make_slot(*span, lambda new: write(f"{user}:{new}"))
+    yield FoundValue("password", password, slots=(place,), secret=True)
 
 
-def _raw(document: Document, pattern: re.Pattern[str]) -> Iterator[FoundValue]:
+def _parse_user_password(document: Document, pattern: re.Pattern[str]) -> Iterator[FoundValue]:
     found = pattern.fullmatch(document.text)
     if found is not None:
-        yield _member(document, "user", found.span("user"), str, str, False)
-        yield _member(document, "password", found.span("password"), str, str, True)
+        yield _make_member(document, "user", found.span("user"), str, str, False)
+        yield _make_member(document, "password", found.span("password"), str, str, True)
 
 
 def _make_checked_writer(mark: str, kind: str) -> Callable[[str], str]:
@@ -279,22 +281,22 @@ def _make_checked_writer(mark: str, kind: str) -> Callable[[str], str]:
     return write
 
 
-def _go(document: Document) -> Iterator[FoundValue]:
+def _parse_go_dsn(document: Document) -> Iterator[FoundValue]:
     text = document.text
-    yield from _raw(document, _GO)
+    yield from _parse_user_password(document, _GO)
     if _GO.fullmatch(text) and (query := text.find("?", text.rfind(")/"))) >= 0:
         for found in _PARAMETER.finditer(text, query + 1):
-            yield _member(document, unquote(found[1]), found.span(2), _decode_form_value, _percent_encode)
+            yield _make_member(document, unquote(found[1]), found.span(2), _decode_form_value, _percent_encode)
 
 
 def _address(document: Document) -> Iterator[FoundValue]:
-    return _raw(document, _ADDRESS)
+    return _parse_user_password(document, _ADDRESS)
 
 
 def _login(document: Document) -> Iterator[FoundValue]:
-    return _raw(document, _LOGIN)
+    return _parse_user_password(document, _LOGIN)
 
 
 # The forms in the order in which a text is tried; a text of the latter ones may be a password.
-CERTAIN_PARSERS: Final = (_url, _go, _oracle, _pairs, _conninfo, _read_comma_list, _query, _header)
+CERTAIN_PARSERS: Final = (_url, _parse_go_dsn, _oracle, _pairs, _conninfo, _read_comma_list, _query, _header)
 LIKELY_PARSERS: Final = (_address, _login)

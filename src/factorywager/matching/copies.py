@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-UNKNOWN: Final = -1  # `Hit.stored` of what is not a stored value
+UNKNOWN: Final = -1  # `Hit.value_index` of what is not a stored value
 
 _CONTEXT_BYTES: Final = 256  # bytes before a copy that show what it is part of
 _HEADER: Final = 75  # bytes of a word in a header at most, in which `_` is a space (RFC 2047, 2 and 4.2)
@@ -21,25 +21,25 @@ class Hit(NamedTuple):
     """One occurrence of a stored value, or of a possible secret, in the searched data.
 
     Attributes:
-        stored: the index of the stored value, or `UNKNOWN`.
+        value_index: the index of the stored value, or `UNKNOWN`.
         kind: the encoding, as `forms` names it; ``url`` for a password in a URL, ``basic-auth`` for one in
             an HTTP header; for an unknown secret, its kind.
         begin, end: offsets in the data that was searched.
-        revoke: one sentence on revoking an unknown credential.
-        more: the number of identical earlier copies that are not reported separately.
+        revoke_hint: one sentence on revoking an unknown credential.
+        omitted_copies: the number of identical earlier copies that are not reported separately.
     """
 
-    stored: int
+    value_index: int
     kind: str
     begin: int
     end: int
-    revoke: str | None = None
-    more: int = 0
+    revoke_hint: str | None = None
+    omitted_copies: int = 0
 
     @property
     def is_unknown(self) -> bool:
         """Whether this is not a stored value."""
-        return self.stored == UNKNOWN
+        return self.value_index == UNKNOWN
 
 
 class IdenticalCopies:
@@ -81,7 +81,7 @@ class IdenticalCopies:
             yield Hit(self._stored, self._kind, begin, begin + size)
         if limit is not None and len(self._begins) > limit:
             more = len(self._begins) - limit - 1
-            yield Hit(self._stored, self._kind, self._begins[-1], self.end, more=more)
+            yield Hit(self._stored, self._kind, self._begins[-1], self.end, omitted_copies=more)
 
 
 def _classify_by_context(view: memoryview, kind: str, begin: int, end: int) -> tuple[str, int, int]:

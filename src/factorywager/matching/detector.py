@@ -11,7 +11,7 @@ from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final
 
 from ..detection.assignments import (
-    NAMES,
+    SECRET_NAME_PATTERNS,
     Assignment,
     extract_secret_name,
     find_name_ends,
@@ -25,19 +25,19 @@ from ..detection.heuristics import UUID, Appearance, classify_value, is_sample_t
 from ..detection.known_positions import POSITIONS, find_in_positions
 from ..detection.names import classify_name
 from ..detection.private_keys import is_in_key
-from ..detection.tokens import HEADLESS, TOKENS, TokenKind
+from ..detection.tokens import HEADERLESS_KEY_NAME, TOKENS, TokenKind
 from .copies import UNKNOWN, Hit
 from .vectorscan import compile_patterns
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-ASSIGNED: Final = "assigned to a secret's name"
+ASSIGNMENT_KIND: Final = "assigned to a secret's name"
 
-_AROUND: Final = 200  # bytes of a credential, beyond the sum of its pattern's limits
+_LENGTH_MARGIN: Final = 200  # bytes of a credential, beyond the sum of its pattern's limits
 _MAX_CREDENTIAL_SIZE: Final = 14_000  # bytes of a credential; a JSON Web Token is the longest
 
-# An example for each of `NAMES`, for the test of the engine.
+# An example for each of `SECRET_NAME_PATTERNS`, for the test of the engine.
 _EXAMPLES: Final = (b"my_Password_2:", b"GITHUB_PAT=")
 
 # URLs in documentation: reserved host names (RFC 2606, section 3), and placeholders for passwords.
@@ -75,10 +75,12 @@ _PEM: Final = re.compile(
 _REPEATED: Final = re.compile(r"\{(\d+),(\d+)\}")
 _ORDER: Final = {
     name: at
-    for at, name in enumerate([*(token.name for token in TOKENS), *(position.what for position in POSITIONS), ASSIGNED])
+    for at, name in enumerate(
+        [*(token.name for token in TOKENS), *(position.description for position in POSITIONS), ASSIGNMENT_KIND]
+    )
 }
 _MIN_RARE_MARK: Final = 4  # characters of a mark; with 3, 64 MB of source code held 25 times as many
-_ENDINGS: Final = frozenset(("ion_", "nfo_", "live_", "secret_"))  # marks with which other names end
+_AMBIGUOUS_MARKS: Final = frozenset(("ion_", "nfo_", "live_", "secret_"))  # marks with which other names end
 
 _MAX_CACHED_NAMES: Final = 1 << 14
 _names: dict[bytes, str | None] = {}  # the names of secrets, by the run of characters that they end
@@ -102,7 +104,7 @@ class SecretDetector:
         examples = {len(TOKENS) + number: text for number, text in enumerate(_EXAMPLES)}
         anchors = ["|".join(map(re.escape, position.marks)) for position in POSITIONS]
         self._database = compile_patterns(
-            [*(_to_engine_pattern(token) for token in TOKENS), *NAMES, *anchors], examples=examples
+            [*(_to_engine_pattern(token) for token in TOKENS), *SECRET_NAME_PATTERNS, *anchors], examples=examples
         )
         self._token_matches: list[tuple[int, int]] = []  # reported by the engine: the number of each token, and its end
         self._name_ends: list[int] = []  # where names end
@@ -120,11 +122,11 @@ class SecretDetector:
         hits.update(
             _find_by_position(text, [(number, end) for number, end in self._position_matches if after < end <= stop])
         )
-        return sorted(hits, key=lambda hit: (hit.begin, hit.kind == ASSIGNED, -hit.end, _ORDER[hit.kind]))
+        return sorted(hits, key=lambda hit: (hit.begin, hit.kind == ASSIGNMENT_KIND, -hit.end, _ORDER[hit.kind]))
 
     def _record_match(self, number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
-        if number >= len(TOKENS) + len(NAMES):
-            self._position_matches.append((number - len(TOKENS) - len(NAMES), end))
+        if number >= len(TOKENS) + len(SECRET_NAME_PATTERNS):
+            self._position_matches.append((number - len(TOKENS) - len(SECRET_NAME_PATTERNS), end))
         elif number >= len(TOKENS):
             self._name_ends.append(end - 1)
         else:
@@ -168,7 +170,7 @@ def _find_credentials(data: bytes, token: TokenKind, begin: int, end: int) -> It
         if is_bare and _ENCODED.match(data, max(0, found.start() - 32), found.start()):
             continue
         if _is_credential(data, found, token) and not (is_bare and is_in_key(data, found.start())):
-            yield Hit(UNKNOWN, token.name, *found.span(), token.revoke)
+            yield Hit(UNKNOWN, token.name, *found.span(), token.revoke_hint)
 
 
 def _matches(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[re.Match[bytes]]:
@@ -195,7 +197,7 @@ def _expression_of(token: TokenKind) -> re.Pattern[bytes]:
 @cache
 def _max_length(token: TokenKind) -> int:
     """An upper bound for the length of a credential of this kind, in bytes."""
-    return _AROUND + sum(int(found[1]) for found in _LIMIT.finditer(token.pattern))
+    return _LENGTH_MARGIN + sum(int(found[1]) for found in _LIMIT.finditer(token.pattern))
 
 
 def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
@@ -212,9 +214,9 @@ def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
         if (name := _names[run]) is not None:
             assignment = parse_assignment(data, name, end)
             if assignment is not None and _is_secret(assignment):
-                yield Hit(UNKNOWN, ASSIGNED, assignment.begin, assignment.end)
+                yield Hit(UNKNOWN, ASSIGNMENT_KIND, assignment.begin, assignment.end)
             elif _ends_in_secret_word(name) and (span := find_secret_after(name, data, end)) is not None:
-                yield Hit(UNKNOWN, ASSIGNED, *span)
+                yield Hit(UNKNOWN, ASSIGNMENT_KIND, *span)
 
 
 def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes], token: TokenKind) -> bool:
@@ -226,13 +228,13 @@ def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes],
         password = _URL_PASSWORD.search(text)
         if password is None or _PORT.match(password[1]) or _EXAMPLE_URL.match(found[0]):
             return False
-        return classify_value(password[1]) > Appearance.NOTHING
-    if token.name == HEADLESS and b"-----BEGIN" in data[max(0, found.start() - 200) : found.start()]:
+        return classify_value(password[1]) > Appearance.NOT_SECRET
+    if token.name == HEADERLESS_KEY_NAME and b"-----BEGIN" in data[max(0, found.start() - 200) : found.start()]:
         return False  # its header was found
     after = bytes(data[found.end() : found.end() + 6])
     if _NAME_OF_FILE.match(after) or _CUT_OFF.match(after) or _NAME.fullmatch(found[0]):
         return False
-    return token.is_match(text) and not is_sample_token(text)
+    return token.is_plausible(text) and not is_sample_token(text)
 
 
 def _classify_cached(text: str) -> Appearance:
@@ -256,7 +258,7 @@ def _is_secret(assignment: Assignment) -> bool:
         return appearance >= Appearance.SHORT_RANDOM and not _HEX.fullmatch(assignment.value)
     if _PASSWORDS.search(assignment.name) is None:
         return appearance >= Appearance.PASSWORD and len(assignment.value) >= 8
-    return appearance > Appearance.NOTHING
+    return appearance > Appearance.NOT_SECRET
 
 
 def _is_public(assignment: Assignment) -> bool:
@@ -292,7 +294,7 @@ def _is_secret_name(name: str) -> bool:
 
 def _to_engine_pattern(token: TokenKind) -> str:
     """Return the engine's expression: the markers, which compile fast, or the whole shape if common."""
-    if min(map(len, token.marks)) >= _MIN_RARE_MARK and _ENDINGS.isdisjoint(token.marks):
+    if min(map(len, token.marks)) >= _MIN_RARE_MARK and _AMBIGUOUS_MARKS.isdisjoint(token.marks):
         return "|".join(map(re.escape, token.marks))
     pattern = token.pattern
     for found in reversed(list(_REPEATED.finditer(pattern))):

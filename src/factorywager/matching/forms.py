@@ -18,7 +18,7 @@ _MIN_LENGTH: Final = 6  # bytes; a shorter text occurs by chance
 _URL_SAFE: Final = bytes.maketrans(b"+/", b"-_")
 
 # The separators between two bytes in hexadecimal digits, and the kind of form that they make.
-_SEPARATED: Final = (
+_HEX_SEPARATORS: Final = (
     (b"", "hex"),
     (b" ", "hex"),  # hexdump, od, debuggers
     (b":", "hex"),  # openssl
@@ -40,11 +40,11 @@ _IN_UTF_16: Final = (b"", b",")  # SQL Server and PowerShell; the registry's exp
 _BETWEEN_NUMBERS: Final = (b",", b", ", b" ")
 
 # The content of PEM between its marks, and the first bytes of private keys (RFC 5958, RFC 8017; PROTOCOL.key).
-_CONTENT: Final = re.compile(rb"[A-Za-z0-9+/]{16,}+(?:\s+[A-Za-z0-9+/]+)*={0,2}")
+_PEM_BODY: Final = re.compile(rb"[A-Za-z0-9+/]{16,}+(?:\s+[A-Za-z0-9+/]+)*={0,2}")
 _BEGINS_KEY: Final = (b"\x30", b"openssh-key-v1\0")
 _MIN_LINE_LENGTH: Final = 40  # bytes
 
-LINE: Final = "line"  # the kind of a single line of a key
+KEY_LINE_KIND: Final = "line"  # the kind of a single line of a key
 
 
 class MatchMode(IntEnum):
@@ -53,10 +53,10 @@ class MatchMode(IntEnum):
     EXACT = auto()
     ENCODED = auto()  # white space may be anywhere but in the middle
     TEXT = auto()  # each character may be escaped
-    WIDE = auto()  # the same in UTF-16
+    UTF16 = auto()  # the same in UTF-16
     WRAPPED = auto()  # white space may be anywhere in it
-    DIGITS = auto()  # pairs of hexadecimal digits with anything between them
-    NUMBERS = auto()  # decimal numbers of bytes
+    HEX = auto()  # pairs of hexadecimal digits with anything between them
+    DECIMAL = auto()  # decimal numbers of bytes
     OCTAL = auto()  # octal ones behind backslashes
 
 
@@ -66,9 +66,9 @@ class EncodedForm(NamedTuple):
     Attributes:
         kind: ``plain``, ``percent``, ``hex``, ``decimal``, ``base64``, ``base64url``, ``utf-16``, ``latin-1``, ``css``,
             ``html``, ``json``, ``shell``, ``binary`` and ``line``.
-        text: the bytes to compare: those of the form; for `MatchMode.TEXT`, `WIDE`, `DIGITS`, `NUMBERS` and `OCTAL`,
+        text: the bytes to compare: those of the form; for `MatchMode.TEXT`, `UTF16`, `HEX`, `DECIMAL` and `OCTAL`,
             those of the value.
-        separator: for `MatchMode.DIGITS`, `NUMBERS` and `OCTAL`, the text between them.
+        separator: for `MatchMode.HEX`, `DECIMAL` and `OCTAL`, the text between them.
     """
 
     kind: str
@@ -84,17 +84,17 @@ def iter_forms(value: bytes) -> Iterator[EncodedForm]:
         return
     lines = value.replace(b"\r\n", b"\n")
     yield EncodedForm("plain", lines, MatchMode.TEXT)
-    if _CONTENT.fullmatch(lines):
+    if _PEM_BODY.fullmatch(lines):
         yield from _list_key_forms(lines)
     if value.isascii():
-        yield EncodedForm("utf-16", lines, MatchMode.WIDE)
+        yield EncodedForm("utf-16", lines, MatchMode.UTF16)
     else:
         yield from _list_utf16_forms(value)
         yield from _list_cp1252_forms(value)
-    for separator, kind in _SEPARATED:
-        yield EncodedForm(kind, value, MatchMode.DIGITS, separator)
+    for separator, kind in _HEX_SEPARATORS:
+        yield EncodedForm(kind, value, MatchMode.HEX, separator)
     for separator in _BETWEEN_NUMBERS:
-        yield EncodedForm("decimal", value, MatchMode.NUMBERS, separator)
+        yield EncodedForm("decimal", value, MatchMode.DECIMAL, separator)
     yield from _base64(value)
     yield from _list_numeric_forms(value)
 
@@ -116,15 +116,15 @@ def _list_key_forms(content: bytes) -> Iterator[EncodedForm]:
         yield EncodedForm("plain", core, MatchMode.WRAPPED)
     for line in content.split():
         if len(line) >= _MIN_LINE_LENGTH and line != content:
-            yield EncodedForm(LINE, line, MatchMode.EXACT)
+            yield EncodedForm(KEY_LINE_KIND, line, MatchMode.EXACT)
 
 
 def _list_numeric_forms(value: bytes) -> Iterator[EncodedForm]:
     """Forms in which each character is a number, letters and digits too."""
     for separator, kind in _ESCAPED:
-        yield EncodedForm(kind, value, MatchMode.DIGITS, separator)
-    yield EncodedForm("html", value, MatchMode.NUMBERS, b";&#")
-    yield EncodedForm("decimal", value, MatchMode.NUMBERS, b"\\")  # Lua
+        yield EncodedForm(kind, value, MatchMode.HEX, separator)
+    yield EncodedForm("html", value, MatchMode.DECIMAL, b";&#")
+    yield EncodedForm("decimal", value, MatchMode.DECIMAL, b"\\")  # Lua
     yield EncodedForm("shell", value, MatchMode.OCTAL, b"\\")
     try:
         wide = value.decode().encode("utf-16-le")
@@ -132,7 +132,7 @@ def _list_numeric_forms(value: bytes) -> Iterator[EncodedForm]:
         return
     for separator in _IN_UTF_16:
         # without the last NUL, so that both byte orders have it
-        yield EncodedForm("hex", wide[:-1] if value.isascii() else wide, MatchMode.DIGITS, separator)
+        yield EncodedForm("hex", wide[:-1] if value.isascii() else wide, MatchMode.HEX, separator)
 
 
 def _list_utf16_forms(value: bytes) -> Iterator[EncodedForm]:

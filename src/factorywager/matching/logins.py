@@ -57,7 +57,7 @@ class FoundLogin(NamedTuple):
     def __repr__(self) -> str:
         return f"FoundLogin({self.name!r})"
 
-    def has(self, login: Login) -> bool:
+    def matches(self, login: Login) -> bool:
         """Whether it is this login; an unknown user matches any user."""
         return self.login.password == login.password and (
             None in (self.login.user, login.user) or self.login.user == login.user
@@ -66,12 +66,12 @@ class FoundLogin(NamedTuple):
 
 def find_logins(text: str) -> list[FoundLogin]:
     """The logins in a text; none in a password by itself."""
-    return _group_logins(find_secret_parts(text, public=True), text)
+    return _group_logins(find_secret_parts(text, include_public=True), text)
 
 
 def list_contained_secrets(text: str) -> list[Login]:
     """List what other values may have copied from this one: the whole value, its logins, and its secret parts."""
-    parts = find_secret_parts(text, public=True)
+    parts = find_secret_parts(text, include_public=True)
     found = _group_logins(parts)
     known = {found_login.login.password for found_login in found}
     others = [Login(None, part.text) for part in parts if part.is_secret and part.text not in known]
@@ -87,9 +87,9 @@ def contains_secret(text: str, secrets: Collection[Login]) -> bool:
     passwords = {secret.password for secret in secrets}
     if _strip_newline(text) in passwords:
         return True
-    parts = find_secret_parts(text, public=True)
+    parts = find_secret_parts(text, include_public=True)
     found = _group_logins(parts)
-    if any(found_login.has(secret) for found_login in found for secret in secrets):
+    if any(found_login.matches(secret) for found_login in found for secret in secrets):
         return True
     others = {found_login.name for found_login in found}  # of another user, with the same password
     return any(part.is_secret and part.text in passwords and part.name not in others for part in parts)
@@ -124,9 +124,9 @@ def replace_login(text: str, before: Login, replacement: Login) -> str:
     """
     user = None if replacement.user == before.user else replacement.user
     while True:
-        parts = find_secret_parts(text, public=True)
+        parts = find_secret_parts(text, include_public=True)
         found = _group_logins(parts)
-        found_login = next((each for each in found if each.has(before) and not each.has(replacement)), None)
+        found_login = next((each for each in found if each.matches(before) and not each.matches(replacement)), None)
         if found_login is None:
             break
         text = found_login.replace(Login(user, replacement.password))
@@ -137,7 +137,7 @@ def replace_login(text: str, before: Login, replacement: Login) -> str:
         if part is None:
             break
         text = part.replace(replacement.password)
-        parts = find_secret_parts(text, public=True)
+        parts = find_secret_parts(text, include_public=True)
     return text
 
 
@@ -224,7 +224,7 @@ def _make_login(fields: Mapping[str, SecretPart], tls_options: tuple[tuple[str, 
         f"/{quote(texts.get('database', ''), safe='')}",
         tls_options,
         fields["password"].is_certain,
-        partial(_put, fields["password"], fields.get("user")),
+        partial(_replace_login_parts, fields["password"], fields.get("user")),
     )
 
 
@@ -234,11 +234,13 @@ def _with_port(host: str, port: str) -> str:
     return host if not port or re.search(r":[0-9]+\Z", host.rpartition("]")[2]) else f"{host}:{port}"
 
 
-def _put(password: SecretPart, user: SecretPart | None, login: Login) -> str:
+def _replace_login_parts(password: SecretPart, user: SecretPart | None, login: Login) -> str:
     text = password.replace(login.password)
     if login.user is None or user is None or user.text == login.user:
         return text
     user_parts = (
-        part for part in find_secret_parts(text, public=True) if (part.name, part.text) == (user.name, user.text)
+        part
+        for part in find_secret_parts(text, include_public=True)
+        if (part.name, part.text) == (user.name, user.text)
     )
     return next(user_parts).replace(login.user)

@@ -12,11 +12,11 @@ from ..detection.tokens import TOKENS
 from .anchors import Anchor, SearchPattern, iter_anchors
 from .comparison import BASES, make_matcher
 from .escapes import list_spellings, split_characters
-from .forms import LINE, EncodedForm, MatchMode, iter_forms
+from .forms import KEY_LINE_KIND, EncodedForm, MatchMode, iter_forms
 from .parts import find_secret_parts
 
 MIN_MASKED_LENGTH: Final = 4  # bytes; a shorter value stands in any text by chance, and is not hidden
-HEAD: Final = MIN_MASKED_LENGTH  # bytes by which the beginning of a value is recognized
+PREFIX_BYTES: Final = MIN_MASKED_LENGTH  # bytes by which the beginning of a value is recognized
 _MIN_SUBSTRING_LENGTH: Final = (
     8  # bytes; a shorter value is hidden as a whole word only, or `dev1` would hide half a log
 )
@@ -68,20 +68,20 @@ class MaskedForm(NamedTuple):
             else:
                 yield each
 
-    def heads(self) -> set[bytes]:
-        """The first `HEAD` bytes of the form, in each way in which they are written."""
+    def list_prefixes(self) -> set[bytes]:
+        """The first `PREFIX_BYTES` bytes of the form, in each way in which they are written."""
         text, separator = self.text, self.separator
         match self.mode:
-            case MatchMode.DIGITS:
-                digits = text[:HEAD].hex("?")
-                return {each.encode().replace(b"?", separator)[:HEAD] for each in (digits, digits.upper())}
-            case MatchMode.NUMBERS:
-                return {separator.join(b"%d" % byte for byte in text[:HEAD])[:HEAD]}
+            case MatchMode.HEX:
+                digits = text[:PREFIX_BYTES].hex("?")
+                return {each.encode().replace(b"?", separator)[:PREFIX_BYTES] for each in (digits, digits.upper())}
+            case MatchMode.DECIMAL:
+                return {separator.join(b"%d" % byte for byte in text[:PREFIX_BYTES])[:PREFIX_BYTES]}
             case MatchMode.OCTAL:
-                return {separator.join(b"%03o" % byte for byte in text[:HEAD])[:HEAD]}
-            case MatchMode.TEXT if not text[:HEAD].isalnum():
-                return _heads_of_text(text)
-        return {text[:HEAD]}
+                return {separator.join(b"%03o" % byte for byte in text[:PREFIX_BYTES])[:PREFIX_BYTES]}
+            case MatchMode.TEXT if not text[:PREFIX_BYTES].isalnum():
+                return _list_text_prefixes(text)
+        return {text[:PREFIX_BYTES]}
 
     @property
     def max_length(self) -> int:
@@ -92,8 +92,8 @@ class MaskedForm(NamedTuple):
                 return size
             case MatchMode.TEXT:
                 return size + _PER_ESCAPE * (size - sum(map(len, re.findall(rb"[A-Za-z0-9]+", self.text))))
-            case MatchMode.DIGITS | MatchMode.NUMBERS | MatchMode.OCTAL:
-                return size * (len(self.separator) + (2 if self.mode is MatchMode.DIGITS else 3))
+            case MatchMode.HEX | MatchMode.DECIMAL | MatchMode.OCTAL:
+                return size * (len(self.separator) + (2 if self.mode is MatchMode.HEX else 3))
         return size + _PER_LINE * (1 + size // 60)
 
     def match_partial(self, data: bytes, at: int) -> int | None:
@@ -132,7 +132,7 @@ def _parts(name: str, value: bytes) -> Iterator[bytes]:
 
 def _forms(name: str, value: bytes) -> Iterator[MaskedForm]:
     for kind, text, mode, separator in iter_forms(value):
-        if kind == LINE:
+        if kind == KEY_LINE_KIND:
             continue  # see below
         if kind == "utf-16":
             yield from _list_utf_16_forms(name, value)
@@ -170,9 +170,9 @@ def _list_escaped(text: bytes) -> set[bytes]:
     return {b"".join(spelling) for spelling in list_spellings(split_characters(text))}
 
 
-def _heads_of_text(text: bytes) -> set[bytes]:
-    first = split_characters(text[: 4 * HEAD])[:HEAD]
-    found = {text[:HEAD]}
+def _list_text_prefixes(text: bytes) -> set[bytes]:
+    first = split_characters(text[: 4 * PREFIX_BYTES])[:PREFIX_BYTES]
+    found = {text[:PREFIX_BYTES]}
     for spelling in list_spellings(first):
-        found |= {b"".join(each)[:HEAD] for each in product(*map(set, zip(first, spelling, strict=True)))}
+        found |= {b"".join(each)[:PREFIX_BYTES] for each in product(*map(set, zip(first, spelling, strict=True)))}
     return found

@@ -27,7 +27,7 @@ from typing import Final, NamedTuple, Protocol, TypeAlias
 
 from .anchors import Anchor, SearchPattern
 from .comparison import match_form
-from .masked_forms import HEAD, MIN_MASKED_LENGTH, MaskedForm
+from .masked_forms import MIN_MASKED_LENGTH, PREFIX_BYTES, MaskedForm
 
 _GRAM: Final = 5  # bytes
 _STEP: Final = 8  # bytes between two places that are looked at
@@ -44,7 +44,7 @@ class PatternFinder(Protocol):
         ...
 
 
-_Text: TypeAlias = tuple[int, bytes, bool]  # the index of a piece, its text, and whether it ignores case
+_Literal: TypeAlias = tuple[int, bytes, bool]  # the index of a piece, its text, and whether it ignores case
 MakeFinder: TypeAlias = Callable[[Sequence[SearchPattern]], PatternFinder]
 
 
@@ -58,8 +58,8 @@ class PurePythonFinder:
     __slots__ = ("_expressions", "_grams", "_long", "_short")
 
     def __init__(self, pieces: Sequence[SearchPattern]) -> None:
-        self._long: list[_Text] = []
-        self._short: list[_Text] = []
+        self._long: list[_Literal] = []
+        self._short: list[_Literal] = []
         self._expressions = []
         for number, (text, ignores_case, written) in enumerate(pieces):
             if written:
@@ -67,7 +67,7 @@ class PurePythonFinder:
             else:
                 each = (number, text.lower() if ignores_case else text, ignores_case)
                 (self._long if len(text) >= _GRAM + _STEP - 1 else self._short).append(each)
-        self._grams: dict[bytes, list[_Text]] | None = None
+        self._grams: dict[bytes, list[_Literal]] | None = None
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         lower = data.lower()
@@ -83,7 +83,7 @@ class PurePythonFinder:
                 found += [(number, match.end(1)) for match in expression.finditer(data)]
         return found
 
-    def _find_candidates(self, lower: bytes) -> Iterable[_Text]:
+    def _find_candidates(self, lower: bytes) -> Iterable[_Literal]:
         """Return the long pieces that share an n-gram with the data at one of the sampled positions."""
         grams = self._grams
         if grams is None:
@@ -97,7 +97,9 @@ class PurePythonFinder:
         return {each[0]: each for gram in seen & grams.keys() for each in grams[gram]}.values()
 
 
-_NEAR: Final = 256  # bytes at the end of a piece in which heads are looked up one by one: no engine is faster there
+_TAIL_BYTES: Final = (
+    256  # bytes at the end of a piece in which heads are looked up one by one: no engine is faster there
+)
 _WORD: Final = frozenset(b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")
 
 
@@ -163,7 +165,7 @@ class _Span(NamedTuple):
         return -self.negated_end
 
 
-def _add(forms: list[MaskedForm], form: MaskedForm) -> None:
+def _keep_most_revealing(forms: list[MaskedForm], form: MaskedForm) -> None:
     """For each prefix of one to three bytes, keep the most revealing whole-word form and other form.
 
     Each piece of a stream ends with such a beginning, and a thousand forms may have it.
@@ -213,7 +215,7 @@ class Masker:
         self.masked_counts: Counter[str] = Counter()
         self._mask = mask
         by_piece: dict[SearchPattern, list[tuple[MaskedForm, Anchor]]] = {}
-        self._by_head: dict[bytes, list[MaskedForm]] = {}
+        self._by_prefix: dict[bytes, list[MaskedForm]] = {}
         self._longest = 0
         far: dict[bytes, None] = {}
         for form in forms:
@@ -221,15 +223,15 @@ class Masker:
             self._longest = max(self._longest, reach)
             for anchor in form.anchors():
                 by_piece.setdefault(anchor.pattern, []).append((form, anchor))
-            for head in form.heads():
-                self._by_head.setdefault(head, []).append(form)
-                if reach > _NEAR:
+            for head in form.list_prefixes():
+                self._by_prefix.setdefault(head, []).append(form)
+                if reach > _TAIL_BYTES:
                     far[head] = None
-                for size in range(1, HEAD):
-                    _add(self._by_head.setdefault(head[:size], []), form)
+                for size in range(1, PREFIX_BYTES):
+                    _keep_most_revealing(self._by_prefix.setdefault(head[:size], []), form)
         self._anchors = list(by_piece.values())
         self._find = finder(list(by_piece))
-        self._find_long_heads = finder([SearchPattern(head) for head in far])
+        self._find_long_prefixes = finder([SearchPattern(head) for head in far])
         self._before = b""  # the byte before `_held`
         self._visible_before = b""  # the same without escape sequences
         self._held = b""  # from the first byte that may still be part of an occurrence
@@ -348,16 +350,18 @@ class Masker:
         return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MAX_ESCAPE_BYTES)])
 
     def _find_partial_matches(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
-        by_head, begin, near = self._by_head, max(0, len(data) - self._longest), max(0, len(data) - _NEAR)
-        places = [at for at in range(max(begin, near), len(data)) if data[at : at + HEAD] in by_head]
+        by_head, begin, near = self._by_prefix, max(0, len(data) - self._longest), max(0, len(data) - _TAIL_BYTES)
+        places = [at for at in range(max(begin, near), len(data)) if data[at : at + PREFIX_BYTES] in by_head]
         if begin < near:
-            far = {begin + end - HEAD for _, end in self._find_long_heads(data[begin : near + HEAD - 1])}
+            far = {
+                begin + end - PREFIX_BYTES for _, end in self._find_long_prefixes(data[begin : near + PREFIX_BYTES - 1])
+            }
             places = sorted(far) + places
         for at in places:
             best: tuple[int, int, str] | None = None
-            for form in self._by_head.get(data[at : at + HEAD], ()):
+            for form in self._by_prefix.get(data[at : at + PREFIX_BYTES], ()):
                 size = len(data) - at
-                secret_bytes = form.match_partial(data, at) if size >= HEAD else size - form.public_length
+                secret_bytes = form.match_partial(data, at) if size >= PREFIX_BYTES else size - form.public_length
                 if secret_bytes is None or (form.is_word and not _begins_word(data, before, at)):
                     continue
                 if best is None or secret_bytes > best[1]:

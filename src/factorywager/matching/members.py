@@ -25,7 +25,7 @@ from . import connections
 
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]{16,}+(?:\r?\n[A-Za-z0-9+/]+)*+={0,2}")
 _URL: Final = r"[A-Za-z][A-Za-z0-9+.-]{1,40}://"
-_OBVIOUS: Final = re.compile(rf"\s*[{{\[]|-----BEGIN |{_URL}")
+_STRUCTURED_START: Final = re.compile(rf"\s*[{{\[]|-----BEGIN |{_URL}")
 
 # The content of PEM (RFC 7468), PGP's armour and PuTTY's files between first and last line, without headers.
 _KEY: Final = re.compile(
@@ -48,7 +48,9 @@ _FIELD: Final = re.compile(r"(?m)^(?P<name>[A-Za-z][A-Za-z0-9_ .-]{0,60}):[ \t]*
 # A user and a password, as in the file that OpenVPN's `--auth-user-pass` names.
 _TWO_LINES: Final = re.compile(r"(?P<user>[^\s=]{1,128})\r?\n(?P<password>[^\s=]{6,8192})")
 _QUOTES: Final = (b"'", b'"')
-_PLAIN: Final = re.compile(rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}")  # never a number, a date or a word with a meaning
+_SAFE_UNQUOTED: Final = re.compile(
+    rb"[A-Za-z][A-Za-z0-9_./+-]{6,}={0,2}"
+)  # never a number, a date or a word with a meaning
 _CONTROLS: Final = {"n": "\n", "r": "\r", "t": "\t"}
 
 MemberReader: TypeAlias = Callable[[Document], list[FoundValue]]
@@ -84,11 +86,11 @@ def parse_members(text: str) -> ValueMembers | None:
     for read, is_certain in _list_readers(document):
         with suppress(CorruptError, ArgumentValueError, UnavailableError):
             if found_values := read(document):
-                return ValueMembers(found_values, is_certain, partial(_put, body, text[len(body) :], read))
+                return ValueMembers(found_values, is_certain, partial(_replace_member, body, text[len(body) :], read))
     return None
 
 
-def _put(text: str, tail: str, read: MemberReader, found: FoundValue, value: str) -> str:
+def _replace_member(text: str, tail: str, read: MemberReader, found: FoundValue, value: str) -> str:
     """The text with a new value for one member, read again to prove that nothing else has changed.
 
     Raises:
@@ -97,7 +99,7 @@ def _put(text: str, tail: str, read: MemberReader, found: FoundValue, value: str
     raw = text.encode()
     expected = {**_values(read, raw), found.key: value}
     same_quotes = found._replace(
-        places=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in found.places)
+        slots=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in found.slots)
     )
     for candidate in (same_quotes, found):
         changed = rewrite_values(raw, [(candidate, value)])
@@ -116,7 +118,7 @@ def _quote_like_original(raw: bytes, place: Slot, value: str) -> bytes:
     before, written = raw[place.begin : place.end], place.write(value)
     plain = written[1:-1] if written[:1] in _QUOTES and written[:1] == written[-1:] else written
     mark = before[:1] if before[:1] in _QUOTES and before[:1] == before[-1:] else b""
-    return mark + plain + mark if _PLAIN.fullmatch(plain) or (mark and plain.isalnum()) else written
+    return mark + plain + mark if _SAFE_UNQUOTED.fullmatch(plain) or (mark and plain.isalnum()) else written
 
 
 def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
@@ -125,7 +127,7 @@ def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
     if text.lstrip()[:1] in ("{", "[", '"'):
         yield _make_format_reader("json"), True
     if _BASE64.fullmatch(text):
-        yield _make_numbering_reader(_read_base64), _OBVIOUS.match(decode_base64_text(text) or "") is not None
+        yield _make_numbering_reader(_read_base64), _STRUCTURED_START.match(decode_base64_text(text) or "") is not None
         return
     is_document = "\n" in text and not text.startswith(("-----BEGIN ", "<"))
     if is_document:
@@ -156,7 +158,7 @@ def _make_format_reader(name: str | None) -> MemberReader:
     def read(document: Document) -> list[FoundValue]:
         if name is None:
             return []
-        if name == "json":  # one text is JSON, too; and `_put` proves the places
+        if name == "json":  # one text is JSON, too; and `_replace_member` proves the places
             return manifests.read(list(json.read_leaves(document)))
         return registry.by_name(name).read(document.text.encode(), document.file, {})
 
@@ -200,8 +202,8 @@ def _read_base64(document: Document) -> Iterator[FoundValue]:
     """The text that a text in base64 encodes, if it encodes one."""
     value = decode_base64_text(document.text)
     if value is not None and all(character.isprintable() or character.isspace() for character in value):
-        place = document.place(0, len(document.text), make_base64_writer(str.encode))
-        yield FoundValue("", value, places=(place,), secret=True)
+        place = document.make_slot(0, len(document.text), make_base64_writer(str.encode))
+        yield FoundValue("", value, slots=(place,), secret=True)
 
 
 def _keys(document: Document) -> Iterator[FoundValue]:
@@ -209,29 +211,29 @@ def _keys(document: Document) -> Iterator[FoundValue]:
         group = "body" if found["body"] else "lines"
         indent = _INDENT.search(found[group])
         space = indent[0] if indent else "\n"
-        place = document.place(*found.span(group), lambda new, space=space: new.replace("\n", space).encode())  # type: ignore[misc]
+        place = document.make_slot(*found.span(group), lambda new, space=space: new.replace("\n", space).encode())  # type: ignore[misc]
         value = found[group].replace(space, "\n")
-        yield FoundValue((found["what"] or "private key").lower(), value, places=(place,), secret=True)
+        yield FoundValue((found["what"] or "private key").lower(), value, slots=(place,), secret=True)
 
 
 def _read_pass_entry(document: Document) -> Iterator[FoundValue]:
     found = _PASS_ENTRY.fullmatch(document.text)
     if found is not None:
-        yield FoundValue("password", found["password"], places=(_line(document, found, "password"),), secret=True)
+        yield FoundValue("password", found["password"], slots=(_line(document, found, "password"),), secret=True)
         for field in _FIELD.finditer(document.text, found.end("password")):
-            yield FoundValue(field["name"], field["value"], places=(_line(document, field, "value"),))
+            yield FoundValue(field["name"], field["value"], slots=(_line(document, field, "value"),))
 
 
 def _two_lines(document: Document) -> Iterator[FoundValue]:
     found = _TWO_LINES.fullmatch(document.text)
     if found is not None:
-        yield FoundValue("user", found["user"], places=(_line(document, found, "user"),), secret=False)
-        yield FoundValue("password", found["password"], places=(_line(document, found, "password"),), secret=True)
+        yield FoundValue("user", found["user"], slots=(_line(document, found, "user"),), secret=False)
+        yield FoundValue("password", found["password"], slots=(_line(document, found, "password"),), secret=True)
 
 
 def _line(document: Document, found: re.Match[str], group: str) -> Slot:
     """The place of a text that ends with its line."""
-    return document.place(*found.span(group), str.encode)
+    return document.make_slot(*found.span(group), str.encode)
 
 
 def _read_assignments(document: Document) -> Iterator[FoundValue]:
@@ -241,8 +243,8 @@ def _read_assignments(document: Document) -> Iterator[FoundValue]:
         mark = written[0] if written[0] in "\"'" else ""
         value = _unquote(written, mark) if group == "value" else unescape(written)
         write = partial(_quote, mark) if group == "value" else escape
-        place = document.place(*found.span(group), lambda new, write=write: write(new).encode())  # type: ignore[misc]
-        yield FoundValue(name, value, places=(place,), secret=None if classify_name(name, value) else False)
+        place = document.make_slot(*found.span(group), lambda new, write=write: write(new).encode())  # type: ignore[misc]
+        yield FoundValue(name, value, slots=(place,), secret=None if classify_name(name, value) else False)
 
 
 def _unquote(written: str, mark: str) -> str:

@@ -9,7 +9,7 @@ from typing import Final
 Data = bytes | bytearray | memoryview
 
 MAX_ESCAPE_LENGTH: Final = 40  # bytes of one escaped character; `&CounterClockwiseContourIntegral;` has 33
-MAX_READINGS: Final = 16  # readings that are followed at once; only a value of nothing but backslashes has so many
+MAX_DECODINGS: Final = 16  # decodings that are followed at once; only a value of nothing but backslashes has so many
 
 # A backslash may itself be percent-encoded, and doubled each time that text is put into text.
 _BACKSLASHES: Final = rb"(?:\\|%(?:25)*5[cC]){1,16}"
@@ -72,10 +72,10 @@ _IN_JSON: Final = frozenset(b'"\\/')
 GAP_START_BYTES: Final = frozenset(b" \t\r\n\\\"'`")
 
 # The notation of a match, the most specific first.
-SHELL, PERCENT, MARKUP, PRINTABLE, JSON, DOUBLED, PLAIN = "shell", "percent", "html", "quoted-printable", "json", \
-    "doubled-quotes", "plain"  # fmt: skip
+SHELL, PERCENT, MARKUP, QUOTED_PRINTABLE = "shell", "percent", "html", "quoted-printable"
+JSON, DOUBLED, PLAIN = "json", "doubled-quotes", "plain"
 WRAPPED: Final = "wrapped"  # a line that ends within a word, or tags in it
-NOTATIONS: Final = (SHELL, PERCENT, MARKUP, PRINTABLE, JSON, DOUBLED)
+NOTATIONS: Final = (SHELL, PERCENT, MARKUP, QUOTED_PRINTABLE, JSON, DOUBLED)
 
 
 def iter_decodings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
@@ -84,7 +84,7 @@ def iter_decodings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     Returns:
         the text that is meant (empty, if the line was broken there), the position after it, and the notation.
     """
-    for read in READERS.get(data[at], ()):
+    for read in ESCAPE_READERS.get(data[at], ()):
         yield from read(data, at)
 
 
@@ -108,19 +108,19 @@ def _read_entity(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 
 def _read_quoted_printable(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _QUOTED_PRINTABLE.match(data, at):
-        yield bytes((int(found[1], 16),)), found.end(), PRINTABLE
+        yield bytes((int(found[1], 16),)), found.end(), QUOTED_PRINTABLE
     if found := _SOFT_BREAK.match(data, at):
-        yield b"", found.end(), PRINTABLE
+        yield b"", found.end(), QUOTED_PRINTABLE
 
 
 def _read_next_word(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if found := _NEXT_WORD.match(data, at):
-        yield b"", found.end(), PRINTABLE
+        yield b"", found.end(), QUOTED_PRINTABLE
 
 
 def _read_underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
     if b"=?" in bytes(data[max(0, at - _MAX_ENCODED_WORD) : at]):
-        yield b" ", at + 1, PRINTABLE  # RFC 2047, 4.2
+        yield b" ", at + 1, QUOTED_PRINTABLE  # RFC 2047, 4.2
 
 
 def _read_continuation(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
@@ -164,7 +164,7 @@ def _read_space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 def _line_begins(data: Data, at: int, end: int) -> Iterator[int]:
     """The possible ends of the white space and the mark that begin a line: they may be the value's own."""
     new_line = bytes(data[at:end]).rfind(b"\n")
-    yield from range(at + new_line + 1, min(end, at + new_line + 1 + MAX_READINGS))
+    yield from range(at + new_line + 1, min(end, at + new_line + 1 + MAX_DECODINGS))
 
 
 def _read_string_join(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
@@ -231,7 +231,7 @@ def _decode_entity(found: re.Match[bytes]) -> bytes:
     return chr(number).encode() if number < 0x110000 and not 0xD800 <= number < 0xE000 else b""
 
 
-READERS: Final[dict[int, tuple[Callable[[Data, int], Iterator[tuple[bytes, int, str]]], ...]]] = {
+ESCAPE_READERS: Final[dict[int, tuple[Callable[[Data, int], Iterator[tuple[bytes, int, str]]], ...]]] = {
     **dict.fromkeys(b" \t\r\n+", (_read_space,)),
     **dict.fromkeys(b"{}", (_read_doubled,)),
     ord('"'): (_read_doubled, _read_string_join),

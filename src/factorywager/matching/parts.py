@@ -25,7 +25,7 @@ _MAX_DEPTH: Final = 4  # texts within texts
 
 # Every text with parts has white space, or a mark with text after it; or it is base64.  Few secrets are like that.
 _MAY_HAVE_PARTS: Final = re.compile(r"[\s:{\[<]|=[^=]|\A\"|\A[A-Za-z0-9+/]{16,}={0,2}\Z")
-_SWITCHES: Final = frozenset({"", "true", "false", "yes", "no", "on", "off", "null", "none"})
+_KEYWORD_VALUES: Final = frozenset({"", "true", "false", "yes", "no", "on", "off", "null", "none"})
 _IN_KUBERNETES: Final = re.compile(r"(?:.*\.)?(?:data|stringData)\.[^.]+")
 # `localhost:5432` looks like an assignment, and `one:5432,two:5432` like a login.
 _HOST_NAME: Final = re.compile(r"(?i)(?:host|hostname|server|servername|source|addr|address|endpoint)s?\"?\Z")
@@ -71,19 +71,19 @@ class SecretParts(list[SecretPart]):
     is_certain: bool = False
 
 
-def find_secret_parts(text: str, *, public: bool = False) -> SecretParts:
+def find_secret_parts(text: str, *, include_public: bool = False) -> SecretParts:
     """The secrets within a text; none if it is one secret itself, or no secret.
 
     A field that is named as a password always counts, however weak its value. Searches filter out ordinary words
     themselves (`detection.common_words`).
 
     Args:
-        public: whether to return every other value, too, for a value that the user names.
+        include_public: whether to return every other value, too, for a value that the user names.
     """
     found = SecretParts()
     if may_have_parts(text):
         found.is_complete = is_within_size_limits(text)
-        parts, certain = _find_nested(text, _MAX_DEPTH, public)
+        parts, certain = _find_nested(text, _MAX_DEPTH, include_public)
         found += parts
         found.is_certain = certain
     return found
@@ -120,9 +120,9 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
 
 def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
     """The secrets within one value of a text, or that value itself."""
-    if not found.places or (found.origin is not None and found.origin.is_external):
+    if not found.slots or (found.origin is not None and found.origin.is_external):
         return
-    begin, end, _ = found.places[0]
+    begin, end, _ = found.slots[0]
     is_secret = _is_secret(found)
     is_nested = depth and may_have_parts(found.value) and not _is_address(found)
     inner, is_certain = _find_nested(found.value, depth, public) if is_nested else ([], False)
@@ -154,7 +154,7 @@ def _replace_within(replace: Callable[[str], str], part: SecretPart, new: str) -
 
 def _is_secret(found: FoundValue) -> bool:
     text = found.value.strip()
-    if text.lower() in _SWITCHES:
+    if text.lower() in _KEYWORD_VALUES:
         return False
     name_verdict = classify_name(found.label or found.key, text)
     if found.secret is not None and not (

@@ -53,8 +53,8 @@ class BaseOperations:
         unlocker: unlocks protected values; by default they stay locked.
 
     Attributes:
-        uses_stored_form, protects: see `stored`, `protecting` and `unprotecting`.
-        written: keyed hashes of the stored form and of the value that were last encrypted for each entry.
+        uses_stored_form, protection_override: see `stored`, `protecting` and `unprotecting`.
+        encrypted_hashes: keyed hashes of the stored form and of the value that were last encrypted for each entry.
     """
 
     def __init__(
@@ -75,9 +75,9 @@ class BaseOperations:
         self.caller = caller
         self.unlocker = unlocker or Unlocker()
         self.uses_stored_form = False
-        self.protects: bool | None = None
-        self.written: dict[Ref, tuple[int, int]] = {}
-        self._links = middleware
+        self.protection_override: bool | None = None
+        self.encrypted_hashes: dict[Ref, tuple[int, int]] = {}
+        self._middleware = middleware
         self._as_text = False
         self._is_first_use = True
 
@@ -94,7 +94,7 @@ class BaseOperations:
     @property
     def every_read(self) -> bool:
         """Whether cache hits must pass through the middleware too; see `kept`."""
-        return self._links.every_read
+        return self._middleware.every_read
 
     def internally(self, reason: str) -> Self:
         """Return a copy for internal bookkeeping, which may write to reserved services (`ref.is_reserved`)."""
@@ -134,7 +134,7 @@ class BaseOperations:
 
     def close(self) -> None:
         """Empty the cache, and give back the store's connections and keys; the next operation opens them again."""
-        self._links.close()
+        self._middleware.close()
         self.store.close()
 
     # --- one entry ----------------------------------------------------------------------------
@@ -306,17 +306,17 @@ class BaseOperations:
             (yield from self._run_operation(Verb.EXISTS, service, tuple(names or ()), read_protected, service, names))
         )
 
-    def announce(self, refs: Iterable[Ref]) -> None:
+    def expect_refs(self, refs: Iterable[Ref]) -> None:
         """Add entries to those that the prompt for a protection key names."""
-        self.unlocker.announced += refs
+        self.unlocker.expected_refs += refs
 
     def encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
         """Return the stored form of a value for a protected entry, without writing it. Never prompts."""
-        from .verbs.protecting import encode_values
+        from .verbs.protecting import encrypt_if_protected
 
         terms = self.terms()
         yield from self.serving(terms)
-        encoded = yield from encode_values(self.stored().protecting(), terms, ref.service, {ref.name: value})
+        encoded = yield from encrypt_if_protected(self.stored().protecting(), terms, ref.service, {ref.name: value})
         return Secret(encoded[ref.name].bytes)
 
     def decrypt(self, ref: Ref, stored: Secret) -> Flow[Secret]:
@@ -330,7 +330,9 @@ class BaseOperations:
 
     def is_same(self, ref: Ref, stored: Secret, value: Secret) -> bool:
         """Return whether what `stored` read is ``value``, or the form in which these operations last wrote it."""
-        return stored == value or (ref in self.written and self.written[ref] == (hash(stored), hash(value)))
+        return stored == value or (
+            ref in self.encrypted_hashes and self.encrypted_hashes[ref] == (hash(stored), hash(value))
+        )
 
     # --- other programs' ----------------------------------------------------------------------
 
@@ -389,11 +391,11 @@ class BaseOperations:
             self.store, self.timeout, self.interactive, action is _return_cached, self._as_text, unlocker
         )
         try:
-            result = yield from self._links.flow(operation, context, action, args)
+            result = yield from self._middleware.build_flow(operation, context, action, args)
         except (StoreError, ImportError, OSError) as original:
             error = understood(original)
             if isinstance(error, StoreError):
-                operation.explain(error, context.store)
+                operation.annotate_error(error, context.store_name)
             if error is original:
                 raise
             raise error from None

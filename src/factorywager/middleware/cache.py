@@ -65,13 +65,13 @@ class _ReadCounter:
 class _Entry:
     """A cached value's location in the arena, its expiry time, and whether it is being wiped."""
 
-    __slots__ = ("count", "is_wiped", "place", "text", "until")
+    __slots__ = ("count_hit", "expires_at", "is_wiped", "read_text", "region")
 
     def __init__(self, region: slice, text: Callable[[], str], until: float, counter: _ReadCounter) -> None:
-        self.place = region
-        self.text = text
-        self.until = until
-        self.count = counter.add
+        self.region = region
+        self.read_text = text
+        self.expires_at = until
+        self.count_hit = counter.add
         self.is_wiped = False
 
 
@@ -100,7 +100,7 @@ class Cache:
         self._stamp: object = _NEVER
         self._alarm: threading.Timer | None = None
         self._lock = NonReentrantMutex("the cache")
-        self._starting = Lock("the cache's change watcher")
+        self._watcher_lock = Lock("the cache's change watcher")
 
     def lookup(self, key: Any) -> str | None:
         """Return the cached value of ``(service, name)`` if it is still valid. Never blocks or calls the store."""
@@ -113,17 +113,17 @@ class Cache:
         if stamp != self._stamp:
             self._invalidate_if_changed(stamp)
             return None
-        if monotonic() >= entry.until:
+        if monotonic() >= entry.expires_at:
             self._drop_expired()
             return None
         try:
-            text = entry.text()
+            text = entry.read_text()
         except UnicodeDecodeError:  # not text; or another value's bytes, see below
             return None
         # Another thread may have wiped this place, and put another value in it, while we read it.
         if entry.is_wiped:
             return None
-        entry.count()
+        entry.count_hit()
         return text
 
     def lookup_all(self, service: Any, names: Sequence[Any]) -> PartialValues[str] | None:
@@ -142,9 +142,9 @@ class Cache:
         try:
             for name in names:
                 entry = find((service, name))
-                if entry is None or now >= entry.until:
+                if entry is None or now >= entry.expires_at:
                     return None
-                values[name] = entry.text()
+                values[name] = entry.read_text()
                 seen.append(entry)
         except UnicodeDecodeError:
             return None
@@ -152,11 +152,11 @@ class Cache:
             if entry.is_wiped:  # as in `lookup`: what has been wiped meanwhile may have been read as something else
                 return None
         for entry in seen:
-            entry.count()
+            entry.count_hit()
         return values
 
     @property
-    def empty(self) -> bool:
+    def is_empty(self) -> bool:
         """Whether no value is kept.
 
         .. versionadded:: 1.4
@@ -179,14 +179,14 @@ class Cache:
         """Note the state before the store is read: what is read is kept if nothing changes from here on."""
         stamps = self._stamps
         if (stamps is None or stamps.stamp is None) and (start_stamps := _get_stamps_function(store)) is not None:
-            yield self._starting.acquire(terms.deadline)  # once, not once for each of the first readers
+            yield self._watcher_lock.acquire(terms.deadline)  # once, not once for each of the first readers
             try:
                 if self._stamps is stamps:
                     self._stamps = yield from start_stamps(terms)
                     if stamps is not None:
                         stamps.close()
             finally:
-                self._starting.release()
+                self._watcher_lock.release()
         stamps = self._stamps
         clear_count, number = self._clear_count, next(self._numbers)
         return CacheSnapshot(None if stamps is None else self._invalidate_if_changed(stamps.stamp), clear_count, number)
@@ -195,7 +195,7 @@ class Cache:
         """Wipe every value; what is being read right now is not kept either."""
         with self._lock:
             self._clear_count += 1
-            self._empty()
+            self._wipe_entries()
 
     def close(self) -> None:
         """Clear, and stop following the store."""
@@ -227,8 +227,8 @@ class Cache:
                 self._arena = Arena(_ARENA_BYTES)
             now = monotonic()
             entry = self._entries.get(ref)
-            known = entry is not None and now < entry.until
-            if entry is not None and known and self._arena.holds(entry.place, view):
+            known = entry is not None and now < entry.expires_at
+            if entry is not None and known and self._arena.equals(entry.region, view):
                 return
             if entry is not None:
                 self._drop(ref)
@@ -238,7 +238,7 @@ class Cache:
                 return
             region = self._arena.put(view)
             if region is None:  # full: begin anew, with this one
-                self._empty()
+                self._wipe_entries()
                 region = self._arena.put(view)
             assert region is not None
             counter = self._counters.setdefault(ref, _ReadCounter())
@@ -249,11 +249,11 @@ class Cache:
         """Clear the cache if the stamp has changed. A missing stamp does not count as a change."""
         with self._lock:
             if stamp is not None and stamp != self._stamp:
-                self._empty()
+                self._wipe_entries()
                 self._stamp = stamp
         return stamp
 
-    def _empty(self) -> None:
+    def _wipe_entries(self) -> None:
         entries, self._entries = self._entries, {}
         self._not_before.clear()
         for entry in entries.values():
@@ -265,26 +265,26 @@ class Cache:
         entry = self._entries.pop(key)
         entry.is_wiped = True
         if self._arena is not None:
-            self._arena.wipe(entry.place)
+            self._arena.wipe(entry.region)
 
     def _drop_expired(self) -> None:
         """Wipe what is too old."""
         with self._lock:
             now = monotonic()
-            for key in [key for key, entry in self._entries.items() if entry.until <= now]:
+            for key in [key for key, entry in self._entries.items() if entry.expires_at <= now]:
                 self._drop(key)
 
     def _schedule_expiry(self) -> None:
         """Have the oldest value wiped when its time is up, even without another read."""
         if self._alarm is None and self._entries:
-            left = min(entry.until for entry in self._entries.values()) - monotonic()
+            left = min(entry.expires_at for entry in self._entries.values()) - monotonic()
             self._alarm = threading.Timer(max(0.0, left), _on_timer, (weakref.ref(self),))
             self._alarm.daemon = True
             try:
                 self._alarm.start()
             except RuntimeError:  # no further thread can be started, so the values would not be wiped in time
                 self._alarm = None
-                self._empty()
+                self._wipe_entries()
 
     def _expire(self) -> None:
         self._drop_expired()

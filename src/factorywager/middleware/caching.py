@@ -53,7 +53,7 @@ class CacheMiddleware:
             self._cache.clear()  # whatever came of it
 
     def _read_and_cache(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
-        store = yield from context.choose()
+        store = yield from context.get_store()
         snapshot = yield from self._cache.take_snapshot(store, context.terms)
         found = yield from call_next()
         service = operation.service

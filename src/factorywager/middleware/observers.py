@@ -130,7 +130,7 @@ class ObserverMiddleware:
         finally:
             verb, service, _, caller = operation
             seconds = time.perf_counter() - began
-            event = Event(verb.name, context.store, service, operation.name, outcome, seconds, names, caller)
+            event = Event(verb.name, context.store_name, service, operation.name, outcome, seconds, names, caller)
             for observer in self._observers:
                 try:
                     observer(event)

@@ -51,8 +51,8 @@ class Unlocker:
 
     Attributes:
         ask: prompts for a key, naming these entries; ``None`` if nobody may be asked.
-        announced: the entries that the command will read. The prompt names those that are protected.
-        ref_finders: functions that return more of them; see `announce`.
+        expected_refs: the entries that the command will read. The prompt names those that are protected.
+        ref_finders: functions that return more of them; see `expect_refs`.
         keys: the unlocked keys, by ID.
         failure: why the prompt failed; there is no second one.
         may_retry: whether a later read may prompt again after all, as in the library.
@@ -62,13 +62,13 @@ class Unlocker:
 
     def __init__(self, ask: Callable[[KeyRecord, Sequence[Ref]], PrivateKey] | None = None) -> None:
         self.ask = ask
-        self.announced: list[Ref] = []
+        self.expected_refs: list[Ref] = []
         self.keys: dict[str, PrivateKey] = {}
         self.failure: FactoryWagerError | None = None
         self.prompt_lock = allocate_lock()
         self.ref_finders: list[Callable[[], Iterable[Ref]]] = []
 
-    def announce(self, find: Callable[[], Iterable[Ref]]) -> None:
+    def expect_refs(self, find: Callable[[], Iterable[Ref]]) -> None:
         """Announce more entries. ``find`` is called only if there is a prompt."""
         if self.ask is not None and not self.keys and not self.may_retry:
             self.ref_finders.append(find)
@@ -78,7 +78,7 @@ class OperationContext:
     """The state that all middleware shares during one operation.
 
     Attributes:
-        choice: selects the store that handles the operation.
+        store_choice: selects the store that handles the operation.
         terms: the deadline, and whether prompts may be shown.
         cached: whether the cache answers, so that the store is not asked.
         as_text: whether the caller gets values as text, and an error for a binary value.
@@ -86,7 +86,7 @@ class OperationContext:
         wrap_store: wraps the store before it is passed to the verb; by default, it returns the store unchanged.
     """
 
-    __slots__ = ("as_text", "cached", "choice", "terms", "unlocker", "wrap_store")
+    __slots__ = ("as_text", "cached", "store_choice", "terms", "unlocker", "wrap_store")
 
     def __init__(
         self,
@@ -97,7 +97,7 @@ class OperationContext:
         as_text: bool,
         unlocker: Unlocker | None,
     ) -> None:
-        self.choice = choice
+        self.store_choice = choice
         self.terms = Terms(Deadline(timeout), interactive)
         self.cached = cached
         self.as_text = as_text
@@ -105,13 +105,13 @@ class OperationContext:
         self.wrap_store: Callable[[Store], Store] = _identity
 
     @property
-    def store(self) -> str:
+    def store_name(self) -> str:
         """The store's name; see `StoreChoice.find_name`."""
-        return self.choice.find_name(self.terms)
+        return self.store_choice.find_name(self.terms)
 
-    def choose(self) -> Flow[Store]:
+    def get_store(self) -> Flow[Store]:
         """The store itself, chosen if need be."""
-        return self.choice.choose(self.terms)
+        return self.store_choice.choose(self.terms)
 
 
 def _identity(store: Store) -> Store:
@@ -142,21 +142,21 @@ class MiddlewareStack:
     """An ordered list of middleware, outermost first."""
 
     def __init__(self, layers: Sequence[Middleware]) -> None:
-        self._links = layers
+        self._layers = layers
         self._by_verb: dict[Verb, tuple[Middleware, ...]] = {}
         self.every_read = any(middleware.every_read for middleware in layers)
 
-    def replacing(self, old: Middleware, new: Middleware) -> MiddlewareStack:
+    def with_replaced(self, old: Middleware, new: Middleware) -> MiddlewareStack:
         """Return a copy with one middleware replaced."""
-        return MiddlewareStack([new if middleware is old else middleware for middleware in self._links])
+        return MiddlewareStack([new if middleware is old else middleware for middleware in self._layers])
 
     def close(self) -> None:
         """Close what the middleware has opened. The next operation opens it again."""
-        for middleware in self._links:
+        for middleware in self._layers:
             if hasattr(middleware, "close"):
                 middleware.close()
 
-    def flow(
+    def build_flow(
         self, operation: Operation, context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]
     ) -> Flow[T]:
         """Return the flow that takes ``operation`` through the middleware for its verb, and to the store."""
@@ -173,7 +173,7 @@ class MiddlewareStack:
     def _select_for_verb(self, verb: Verb) -> tuple[Middleware, ...]:
         """Select and cache the middleware that handles ``verb``, innermost first."""
         layers = tuple(
-            middleware for middleware in reversed(self._links) if middleware.verbs is None or verb in middleware.verbs
+            middleware for middleware in reversed(self._layers) if middleware.verbs is None or verb in middleware.verbs
         )
         self._by_verb[verb] = layers
         return layers
@@ -181,7 +181,7 @@ class MiddlewareStack:
 
 def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
     """Call the store, at the end of the stack."""
-    store = context.choice.chosen
+    store = context.store_choice.chosen
     return (
         _choose_and_call_store(context, action, args)
         if store is None
@@ -190,7 +190,7 @@ def _call_store(context: OperationContext, action: StoreAction[T], args: tuple[A
 
 
 def _choose_and_call_store(context: OperationContext, action: StoreAction[T], args: tuple[Any, ...]) -> Flow[T]:
-    store = yield from context.choose()
+    store = yield from context.get_store()
     return (yield from action(context.wrap_store(store), context.terms, *args))
 
 
@@ -213,7 +213,7 @@ class ReservedServiceMiddleware:
             raise ArgumentValueError(
                 "this service is reserved for FactoryWager's internal use",
                 hint="choose another service",
-                store=context.store,
+                store=context.store_name,
                 service=service,
             )
         return call_next()
@@ -239,11 +239,11 @@ class ProtectionMiddleware:
                 from .protection.encryption import decrypt_value
 
                 ref = Ref(service, operation.names[0])
-                return (yield from decrypt_value(unlocker, (yield from context.choose()), context.terms, ref, found))
+                return (yield from decrypt_value(unlocker, (yield from context.get_store()), context.terms, ref, found))
         elif hasattr(found, "unreadable") and (names := find_protected(found)) and not is_reserved(service):
             from .protection.encryption import decrypt_several
 
-            yield from decrypt_several(unlocker, (yield from context.choose()), context.terms, service, found, names)
+            yield from decrypt_several(unlocker, (yield from context.get_store()), context.terms, service, found, names)
         return found
 
 
@@ -265,7 +265,7 @@ class ChangeLog:
         result = yield from call_next()
         verb, service, names, _ = operation
         if service is not None and not is_reserved(service):
-            self.entries |= {(context.store, Ref(service, name)): verb in self._DELETIONS for name in names}
+            self.entries |= {(context.store_name, Ref(service, name)): verb in self._DELETIONS for name in names}
         return result
 
 
@@ -283,7 +283,7 @@ class NewProjectMiddleware:
         self._is_project = is_project
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
-        store, service = (yield from context.choose()), operation.service
+        store, service = (yield from context.get_store()), operation.service
         if hasattr(store, "claim_service") and service is not None and not operation.caller.rehearsing:
             yield from store.claim_service(service, self._is_project, context.terms)
         return (yield from call_next())
@@ -298,7 +298,7 @@ class GuardedMiddleware:
     """
 
     def __init__(self, middleware: Middleware) -> None:
-        self._link = middleware
+        self._middleware = middleware
         self.verbs = middleware.verbs
         self.every_read = middleware.every_read
 
@@ -315,14 +315,14 @@ class GuardedMiddleware:
             return result
 
         try:
-            yield from self._link(operation, context, call_and_capture)
+            yield from self._middleware(operation, context, call_and_capture)
         except Exception as error:
             if not outcome:
                 raise
             if not _is_store_error(error, outcome[-1]):
-                warn_observer_failure(f"{_name(self._link)} failed after the {operation}", error)
+                warn_observer_failure(f"{_name(self._middleware)} failed after the {operation}", error)
         if not outcome:
-            raise RuntimeError(f"{_name(self._link)} returned without forwarding the {operation}")
+            raise RuntimeError(f"{_name(self._middleware)} returned without forwarding the {operation}")
         return outcome.pop()()
 
 

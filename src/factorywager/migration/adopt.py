@@ -16,7 +16,7 @@ from ..model import Foreign, Ref, Secret
 from ..model.suggestions import suggest_name
 from ..model.utf8 import is_utf8
 from ..operations import Operations, checked
-from ..operations.limits import PlannedEntry, require_fit
+from ..operations.limits import PlannedEntry, require_within_limits
 
 
 class Adoption(NamedTuple):
@@ -128,7 +128,7 @@ def apply_adoptions(
         )
     adoptable = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
     new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in adoptable if each.state == "new"]
-    yield from require_fit(
+    yield from require_within_limits(
         operations, new, lambda *_: "adopt the remaining entries by name with `fw secret adopt NAME`"
     )
     for number, adoption in enumerate(adoptable, 1):

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ..model import Secret
 from ..project import value_files
 from ..project.migrated import notes
-from ..project.migrated.journals import BATCH_NAME, MOVED_NAME
+from ..project.migrated.journals import BATCH_ATTACHMENT, MOVED_ATTACHMENT
 from ..project.migrated.notes import EntryRecord, FileRecord
 from ..system.files.exchange import Permissions
 from ..system.files.reading import stat_file
@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 _VALUES: Final = "values"  # of a `PrecomputedEdit`, as its files need not have them
 _INODE: Final = "inode"  # of the first file's folder: it survives a move, but not a copy
 
-PUBLIC_NAMES: Final = (BATCH_NAME, _INODE)  # of `encode_attachments`: they hold no value, and are read without a prompt
+PUBLIC_NAMES: Final = (
+    BATCH_ATTACHMENT,
+    _INODE,
+)  # of `encode_attachments`: they hold no value, and are read without a prompt
 
 
 def encode_attachments(plan: MigrationPlan, files: Sequence[FileRecord]) -> dict[str, bytes]:
@@ -43,7 +46,7 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileRecord]) -> dict
     values = {name: step.found.value.encode() for name, step in plan.moves.items()}
     sizes = json.dumps({name: len(value) for name, value in values.items()}).encode()
     return attachments | {
-        BATCH_NAME: plan.edit.batch.encode(),
+        BATCH_ATTACHMENT: plan.edit.batch.encode(),
         _VALUES: b"".join([sizes, b"\n", *values.values()]),  # not escaped, so that `purge` finds them
         **{notes.get_edited_file_key(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
     }
@@ -64,7 +67,7 @@ def read_edit_values(records: JournalReader[FileRecord], journal: Journal[FileRe
 def save_move(writer: JournalWriter[FileRecord], journal: Journal[FileRecord]) -> Flow[None]:
     """Write down where the files have moved: once the manifest is gone, nothing else leads there."""
     if moved := journal.items[0].moved:
-        yield from writer.save_value(journal, MOVED_NAME, Secret(json.dumps(dict(moved))), is_secret=False)
+        yield from writer.save_value(journal, MOVED_ATTACHMENT, Secret(json.dumps(dict(moved))), is_secret=False)
 
 
 def is_copied_folder(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[bool]:
@@ -81,7 +84,7 @@ def _read_inode(file: FileRecord) -> bytes | None:
     return None
 
 
-def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileRecord]:
+def build_file_records(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -> list[FileRecord]:
     """A plan's files.
 
     Args:
@@ -90,7 +93,7 @@ def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -
     sources = {id(step.source): step.source for step in plan.steps}
     entries: dict[int, list[EntryRecord]] = {each: [] for each in sources}
     for step in plan.steps:
-        if step.moves:
+        if step.ends_up_stored:
             expires = None if step.expires is None else step.expires.isoformat()
             note = EntryRecord(step.found.key, step.name, step.state, step.fingerprint, expires)
             entries[id(step.source)].append(note)
@@ -99,13 +102,13 @@ def build_file_notes(plan: MigrationPlan, accesses: Mapping[str, Permissions]) -
     unknown_owner = Permissions(0o600)
     return [
         FileRecord(
-            source.given,
+            source.given_path,
             source.path,
             None if source.format is None else source.format.name,
             plan.service,
             plan.treatment,
-            fingerprints.of("file", source.raw),
-            fingerprints.of("file", after[source.path]) if source.path in after else None,
+            fingerprints.compute("file", source.raw),
+            fingerprints.compute("file", after[source.path]) if source.path in after else None,
             accesses[source.path].mode if source.path else None,
             tuple(entries[each]),
             owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
@@ -129,5 +132,5 @@ def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
     for rewrite in plan.rewrites:
         drafts.stat_for_rewrite(rewrite.path)
     paths = {step.source.path for step in plan.steps if step.source.path is not None}
-    found = {path: stat_file(path, value_files.KIND.errors) for path in paths}
+    found = {path: stat_file(path, value_files.CREDENTIALS_FILE.errors) for path in paths}
     return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}

@@ -38,7 +38,7 @@ class Checkout(NamedTuple):
     own_folders: Sequence[str]
     profiles: Sequence[str] = ()
 
-    def find_home(self, service: str) -> str | None:
+    def find_service_folder(self, service: str) -> str | None:
         """The folder whose project has this service, in any profile."""
         services = {
             project.manifest.services[0]: folder for folder, project in self.projects.items() if project is not None

@@ -15,11 +15,11 @@ from ..project.dotenv.file_names import is_dotenv_name
 from . import drafts
 from .checkout import load_project
 from .write_back import (
-    FileWithStandIns,
-    StandIn,
+    FileWithPlaceholders,
+    Placeholder,
     StoredEntry,
     WriteBack,
-    describe_foreign_stand_in,
+    describe_foreign_placeholder,
     is_foreign_service,
     list_referenced_entries,
 )
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..model import Secret
 
 
-def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[FileWithStandIns]:
+def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[FileWithPlaceholders]:
     """Those of these files that have another format than dotenv, with a mark for each reference and no statements.
 
     Args:
@@ -39,31 +39,31 @@ def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]
         with suppress(FactoryWagerError):  # it must not stand in the way of undoing other files
             source = value_files.parse_value_file(contents.get(path) or drafts.read(path) or b"", path, {})
             if source.format is not None and source.format.name != "dotenv":
-                references = [each for each in source.found if is_reference(each.value)]
-                marks = [_mark_reference(path, each.key, each.value) for each in references]
-                files.append(FileWithStandIns(path, source.raw, (), marks, None))
+                references = [each for each in source.values if is_reference(each.value)]
+                marks = [_make_placeholder(path, each.key, each.value) for each in references]
+                files.append(FileWithPlaceholders(path, source.raw, (), marks, None))
     return files
 
 
 def plan_config_write_back(
-    file: FileWithStandIns, before: FileWithStandIns | None, stored: Mapping[StoredEntry, Secret]
+    file: FileWithPlaceholders, before: FileWithPlaceholders | None, stored: Mapping[StoredEntry, Secret]
 ) -> WriteBack:
     """A file from `read_config_files`, with the stored values in place of its references.
 
     Args:
         before: the same file before undoing, with the marks whose restored values are to be replaced too.
     """
-    file = file._replace(stand_ins=[*file.stand_ins, *(() if before is None else before.stand_ins)])
+    file = file._replace(placeholders=[*file.placeholders, *(() if before is None else before.placeholders)])
     found, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
-    for mark in file.stand_ins:
+    for mark in file.placeholders:
         if mark.is_foreign:
-            problems[mark.variable] = describe_foreign_stand_in(mark)
-        elif not mark.places or mark.places[0] not in stored:
-            problems[mark.variable] = "not found in the store" if mark.places else "it is not a whole, current secret"
+            problems[mark.variable] = describe_foreign_placeholder(mark)
+        elif not mark.entries or mark.entries[0] not in stored:
+            problems[mark.variable] = "not found in the store" if mark.entries else "it is not a whole, current secret"
         else:
             try:
-                change = found[mark.variable], bytes(stored[mark.places[0]].bytes).decode()
-                is_written = bool([place.write(change[1]) for place in change[0].places])
+                change = found[mark.variable], bytes(stored[mark.entries[0]].bytes).decode()
+                is_written = bool([place.write(change[1]) for place in change[0].slots])
             except (KeyError, UnicodeDecodeError, FactoryWagerError):
                 is_written = False
             if is_written:
@@ -73,6 +73,8 @@ def plan_config_write_back(
     return WriteBack(file, rewrite_values(file.raw, changes), [each.key for each, _ in changes], problems)
 
 
-def _mark_reference(path: str, key: str, text: str) -> StandIn:
+def _make_placeholder(path: str, key: str, text: str) -> Placeholder:
     places, folder = list_referenced_entries(text), os.path.dirname(path)
-    return StandIn(0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places))
+    return Placeholder(
+        0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places)
+    )

@@ -6,7 +6,7 @@ import os
 from typing import Final, Literal
 
 from ..errors import AccessDeniedError, ConflictError, StorageFullError
-from ..project.value_files import KIND
+from ..project.value_files import CREDENTIALS_FILE
 from ..system.files import exchange
 from ..system.files.descriptor import FileErrors
 from ..system.files.exchange import FileDraft
@@ -14,7 +14,7 @@ from ..system.files.reading import stat_file
 
 _FAILURES: Final = FileErrors(
     hints={
-        **KIND.errors.hints,
+        **CREDENTIALS_FILE.errors.hints,
         AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
         "group; the file was not changed",
         ConflictError: "run `fw secret migrate --undo`, which leaves this file unchanged, then check the file and try "
@@ -22,7 +22,7 @@ _FAILURES: Final = FileErrors(
         StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )
-_KIND: Final = KIND._replace(errors=_FAILURES)
+_KIND: Final = CREDENTIALS_FILE._replace(errors=_FAILURES)
 
 
 def make_draft(path: str, migration: str, number: int, direction: Literal["new", "old"]) -> FileDraft:
@@ -34,7 +34,7 @@ def make_draft(path: str, migration: str, number: int, direction: Literal["new",
 
 def read(path: str) -> bytes | None:
     """The file's bytes; ``None`` if there is no such file."""
-    return exchange.read_if_exists(path, KIND)
+    return exchange.read_if_exists(path, CREDENTIALS_FILE)
 
 
 def stat_for_rewrite(path: str) -> os.stat_result:
@@ -44,7 +44,7 @@ def stat_for_rewrite(path: str) -> os.stat_result:
         NotFoundError: it is gone.
         ConflictError: it has several names, and under the others it would stay as it is.
     """
-    found = stat_file(path, KIND.errors)
+    found = stat_file(path, CREDENTIALS_FILE.errors)
     if found.st_nlink > 1:
         raise ConflictError(
             f"{path} has {found.st_nlink} hard links, and the other links would keep the secrets",

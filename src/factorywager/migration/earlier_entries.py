@@ -14,7 +14,7 @@ from ..errors import AccessDeniedError, ArgumentValueError
 from ..flow import Flow
 from ..formats.found import FoundValue
 from ..model import Secret
-from ..model.ref import entry_name
+from ..model.ref import variable_to_entry_name
 from ..model.reference import is_reference
 from ..model.standard_names import name_for_variable
 from ..operations import Operations
@@ -67,4 +67,4 @@ def find_earlier_entries(
 
 
 def _strip_numbers(name: str) -> str:
-    return re.sub(r"\[[0-9]+\]", "", entry_name(name))
+    return re.sub(r"\[[0-9]+\]", "", variable_to_entry_name(name))

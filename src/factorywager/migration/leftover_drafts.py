@@ -43,7 +43,7 @@ def clean_up_drafts(
                 journal = yield from writer.update_item(journal, number, file._replace(begun=False))
         yield context.make_work_request(partial(new.recover, before, after))
         yield context.make_work_request(partial(old.recover, after, before))
-    for side_file in (yield from notes.read_side_files(writer.records, journal)):
+    for side_file in (yield from notes.read_side_files(writer.reader, journal)):
         yield context.make_work_request(side_file.remove_draft)
     return journal
 

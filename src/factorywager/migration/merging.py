@@ -89,7 +89,7 @@ def _list_changed_lines(
     """The lines of each value, before and after; values that share a line stay together."""
     raw = rewrite.source.raw
     before, after = raw.split(b"\n"), rewrite.after.split(b"\n")
-    places = sorted(place[:2] for found in rewrite.source.found if found.key in keys for place in found.places)
+    places = sorted(place[:2] for found in rewrite.source.values if found.key in keys for place in found.slots)
     groups: list[list[int]] = []  # the first line, the last one, and how many lines fewer there are after
     first = counted = 0
     for begin, end in places:

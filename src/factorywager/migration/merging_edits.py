@@ -59,7 +59,7 @@ def join_statements(statements: Sequence[DotenvStatement], like: bytes) -> bytes
     return "".join(parts).encode("utf-8", "surrogateescape")
 
 
-def has_stand_ins(statements: Sequence[DotenvStatement]) -> bool:
+def has_placeholders(statements: Sequence[DotenvStatement]) -> bool:
     """Whether a variable's line is still a comment or reference for a stored value."""
     assigned = {_get_variable(statement) for statement in statements if statement.has_value}
     return any(statement.line is not None and statement.line.name not in assigned for statement in statements)
@@ -123,7 +123,7 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
             groups[at].append(removed[name].pop(0))
     statements = [statement for group in groups for statement in group]
     reverted = join_statements(statements, now)
-    return reverted if has_stand_ins(statements) else remove_header(reverted)
+    return reverted if has_placeholders(statements) else remove_header(reverted)
 
 
 def _get_variable(statement: DotenvStatement) -> str | None:

@@ -105,7 +105,7 @@ class Migrator:
         if self._journals is None:
             found = yield from complete_journals(records, (yield from records.journals()))
             self._journals = {journal.identity: journal for journal in found}
-        changed = set[str]() if self._writer is None else self._writer.changed
+        changed = set[str]() if self._writer is None else self._writer.changed_ids
         for identity in list(changed):
             found = yield from records.read_journals((yield from records.list_names(identity)))
             self._journals.pop(identity, None)
@@ -147,7 +147,7 @@ class Migrator:
             state: the effects of earlier dry runs; those of this one are added.
         """
         state = state or DryRunState()
-        journals = selector.locate(
+        journals = selector.update_moved_paths(
             [candidate for candidate in (yield from self.list_journals()) if candidate.identity not in state.undone]
         )
         journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
@@ -211,7 +211,7 @@ class Migrator:
             alternative_service=job.alternative_service,
             conflict_hint=job.conflict_hint,
         )
-        if not plan.changes_something:
+        if not plan.has_changes:
             return
         context = self._make_context(progress, job_progress)
         if writer is None:
@@ -220,7 +220,7 @@ class Migrator:
             yield from transaction.write_side_files(context, plan)
             return
         superseded = yield from self._supersede(context, writer, journals, plan)
-        job_progress.plan = plan = yield from _take_over(plan, superseded, writer)
+        job_progress.plan = plan = yield from _absorb_superseded(plan, superseded, writer)
         job_progress.journal = yield from transaction.apply_plan(context, writer, plan)
         for journal in superseded:
             yield from writer.drop(journal)
@@ -255,7 +255,7 @@ class Migrator:
             NotFoundError: there is none.
             ConflictError: see `undo.undo`.
         """
-        journals = selector.locate((yield from self.acquire_lock()))
+        journals = selector.update_moved_paths((yield from self.acquire_lock()))
         journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal
         context = self._make_context(progress, MigrationProgress())
@@ -277,7 +277,7 @@ class Migrator:
         forgotten = _select_forgettable((yield from self.acquire_lock()), selector, force=force)
         if self._writer is not None:
             for journal in forgotten:
-                if journal.unfinished:
+                if journal.is_unfinished:
                     yield from clean_up_drafts(
                         self._make_context(ignore_progress, MigrationProgress()), self._writer, journal
                     )
@@ -316,7 +316,7 @@ class Migrator:
         if self._read_back is None:
             store = yield from self._operations.serving(self._operations.terms())
             if self._recorded and isinstance(store, Lasting) and store.lasting:
-                self._records = JournalReader.of(self._operations, notes.MIGRATIONS)
+                self._records = JournalReader.from_operations(self._operations, notes.MIGRATION_JOURNALS)
                 self._read_back = self._open_store(store.name)
             else:
                 self._read_back = self._operations
@@ -384,7 +384,7 @@ class Migrator:
         found = [
             candidate
             for candidate in journals
-            if candidate.unfinished and not list_known_paths(candidate).isdisjoint(paths)
+            if candidate.is_unfinished and not list_known_paths(candidate).isdisjoint(paths)
         ]
         for journal in found:
             reject_interrupted(journal)
@@ -410,7 +410,7 @@ class Migrator:
         return MigrationContext(self._operations, self._read_back, self._now, progress, job_progress)
 
 
-def _take_over(
+def _absorb_superseded(
     plan: MigrationPlan, superseded: Sequence[Journal[FileRecord]], writer: JournalWriter[FileRecord]
 ) -> Flow[MigrationPlan]:
     """Return the plan with the entries and files of these migrations, so that undoing it undoes them too."""
@@ -423,7 +423,7 @@ def _take_over(
     ]
     files = list(plan.manifest_changes)
     for journal in reversed(superseded):
-        for file in reversed((yield from notes.read_side_files(writer.records, journal))):
+        for file in reversed((yield from notes.read_side_files(writer.reader, journal))):
             following = next((each for each in files if each.path == file.path), None)
             if following is None or following.before == file.after:
                 files.insert(0, file)
@@ -451,7 +451,7 @@ def reject_interrupted(journal: Journal[FileRecord]) -> None:
 def _find_interrupted(journals: Sequence[Journal[FileRecord]], selector: MigrationSelector) -> Journal[FileRecord]:
     """The latest of these migrations that was interrupted."""
     return selector.require(
-        [journal for journal in journals if journal.unfinished], "no interrupted migration to resume"
+        [journal for journal in journals if journal.is_unfinished], "no interrupted migration to resume"
     )[-1]
 
 
@@ -459,7 +459,7 @@ def _select_forgettable(
     journals: Sequence[Journal[FileRecord]], selector: MigrationSelector, *, force: bool
 ) -> list[Journal[FileRecord]]:
     found = selector.require(journals, "no migration to forget") if journals else []
-    if not force and any(journal.unfinished for journal in found):
+    if not force and any(journal.is_unfinished for journal in found):
         raise ConflictError(
             "cannot forget an interrupted migration; nothing was deleted",
             hint="finish it with `fw secret migrate --resume`, undo it with `fw secret migrate --undo`, or run "

@@ -22,12 +22,17 @@ from .checkout import Checkout
 from .runs import belongs_to_folder
 
 
-def find_moves(journals: Sequence[Journal[FileRecord]], checkout: Checkout) -> dict[str, Mapping[str, str]]:
+def find_relocated_migrations(
+    journals: Sequence[Journal[FileRecord]], checkout: Checkout
+) -> dict[str, Mapping[str, str]]:
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
         paths = notes.list_paths(journal)
-        if all(map(os.path.lexists, paths)) or (project_folder := checkout.find_home(journal.items[0].service)) is None:
+        if (
+            all(map(os.path.lexists, paths))
+            or (project_folder := checkout.find_service_folder(journal.items[0].service)) is None
+        ):
             continue
         for old in _list_origins(journal):
             if old == project_folder:
@@ -39,7 +44,9 @@ def find_moves(journals: Sequence[Journal[FileRecord]], checkout: Checkout) -> d
     return found
 
 
-def select_own(journals: Sequence[Journal[FileRecord]], checkout: Checkout, start: str) -> list[Journal[FileRecord]]:
+def select_project_journals(
+    journals: Sequence[Journal[FileRecord]], checkout: Checkout, start: str
+) -> list[Journal[FileRecord]]:
     """The migrations of the project around a folder and of its apps, the earliest first."""
     folders = checkout.own_folders
     if checkout.folder not in checkout.projects:  # the manifest was deleted, or is not written yet
@@ -55,7 +62,7 @@ def select_own(journals: Sequence[Journal[FileRecord]], checkout: Checkout, star
         if is_here or any(belongs_to_folder(journal, folder) for folder in folders):
             return True
         declared = any(os.path.dirname(path) in folders for path in first.manifests)
-        return is_inside(journal) and (declared or checkout.find_home(first.service) in folders)
+        return is_inside(journal) and (declared or checkout.find_service_folder(first.service) in folders)
 
     own_batches = {candidate.identity: candidate.items[0].batch for candidate in journals if is_own(candidate)}
     batches = set(own_batches.values()) - {None}
@@ -99,7 +106,7 @@ def _looks_migrated(journal: Journal[FileRecord], file: FileRecord, path: str) -
         raw = drafts.read(path)
     except FactoryWagerError:
         return False
-    if raw is None or journal.unfinished or file.after is None or file.treatment is not FileTreatment.REPLACE:
+    if raw is None or journal.is_unfinished or file.after is None or file.treatment is not FileTreatment.REPLACE:
         return raw is not None
     lines = index_lines(raw.decode("utf-8-sig", "replace"))
     return b"fw://" in raw or any(lines[each.key].form != "value" for each in file.entries if each.key in lines)

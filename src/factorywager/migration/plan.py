@@ -53,14 +53,14 @@ class MigrationStep(NamedTuple):
     is_lost: bool = False
 
     @property
-    def writes(self) -> bool:
+    def needs_write(self) -> bool:
         """Whether carrying it out changes the store."""
         return self.state in ("new", "conflict")
 
     @property
-    def moves(self) -> bool:
+    def ends_up_stored(self) -> bool:
         """Whether the store holds the value in the end, so that the file need not."""
-        return self.writes or self.state == "unchanged"
+        return self.needs_write or self.state == "unchanged"
 
 
 class FileRewrite(NamedTuple):
@@ -111,9 +111,9 @@ class MigrationPlan(NamedTuple):
     edit: PrecomputedEdit | None = None
 
     @property
-    def references(self) -> list[ValueFile]:
+    def files_with_references(self) -> list[ValueFile]:
         """The files in which references stand in the place of values, and not only in comments."""
-        source_ids = {id(step.source) for step in self.steps if step.moves and not self._is_comment(step)}
+        source_ids = {id(step.source) for step in self.steps if step.ends_up_stored and not self._is_comment(step)}
         return [rewrite.source for rewrite in self.rewrites if id(rewrite.source) in source_ids]
 
     def _is_comment(self, step: MigrationStep) -> bool:
@@ -123,12 +123,12 @@ class MigrationPlan(NamedTuple):
     @property
     def writes(self) -> dict[str, MigrationStep]:
         """The steps that store a value, by entry: a value that two files have is written once."""
-        return {step.name: step for step in self.steps if step.writes}
+        return {step.name: step for step in self.steps if step.needs_write}
 
     @property
     def moves(self) -> dict[str, MigrationStep]:
         """The steps whose values the store holds in the end, by entry."""
-        return {step.name: step for step in self.steps if step.moves}
+        return {step.name: step for step in self.steps if step.ends_up_stored}
 
     @property
     def overwrites(self) -> list[str]:
@@ -146,7 +146,7 @@ class MigrationPlan(NamedTuple):
         return list({file.path: file for file in self.manifest_changes}.values())
 
     @property
-    def changes_something(self) -> bool:
+    def has_changes(self) -> bool:
         """Whether carrying it out writes an entry or a file."""
         return bool(self.writes or self.rewrites or self.manifest_changes)
 
@@ -258,7 +258,7 @@ def _build_step(
     else:
         state = "unchanged" if stored == value else "conflict"
     expires = stored.expires if stored is not None and state == "conflict" else None
-    return MigrationStep(source, found, name, value, state, fingerprints.of_value(value), expires)
+    return MigrationStep(source, found, name, value, state, fingerprints.compute_for_value(value), expires)
 
 
 def _list_edited(steps: Sequence[MigrationStep], edit: PrecomputedEdit) -> list[FileRewrite]:
@@ -277,12 +277,12 @@ def _build_rewrites(plan: MigrationPlan) -> list[FileRewrite]:
     if plan.treatment is FileTreatment.KEEP:
         return []
     results: list[FileRewrite] = []
-    for path in dict.fromkeys(step.source.path for step in plan.steps if step.moves):
-        file_steps = [step for step in plan.steps if step.moves and step.source.path == path]
+    for path in dict.fromkeys(step.source.path for step in plan.steps if step.ends_up_stored):
+        file_steps = [step for step in plan.steps if step.ends_up_stored and step.source.path == path]
         source = file_steps[0].source
         if path is None:
             raise ArgumentValueError(
-                f"cannot remove values from {source.given or 'the environment'}",
+                f"cannot remove values from {source.given_path or 'the environment'}",
                 hint="copy the values without removing them (treatment=keep)",
             )
         texts = {step.found.key: _format_replacement(plan, step) for step in file_steps}
@@ -292,9 +292,9 @@ def _build_rewrites(plan: MigrationPlan) -> list[FileRewrite]:
 
 
 def _format_replacement(plan: MigrationPlan, step: MigrationStep) -> str:
-    if not step.found.places:
+    if not step.found.slots:
         raise ArgumentValueError(
-            f"{step.source.given}: cannot remove {step.found.key} from this file",
+            f"{step.source.given_path}: cannot remove {step.found.key} from this file",
             hint=f"skip it (without={quote_argument(step.found.key)}), or keep all values in the file (treatment=keep)",
         )
     return (
@@ -315,11 +315,11 @@ def _rewrite_file(source: ValueFile, texts: Mapping[str, str], *, commented: fro
         source.raw, [*changes, *_plan_comments(source.raw, [by_key[key] for key in texts if key in commented])]
     )
     texts = {key: "" if key in commented else text for key, text in texts.items()}
-    values = source.format.read_values(after, source.given or "", os.environ)
-    for found in source.found:
+    values = source.format.read_values(after, source.given_path or "", os.environ)
+    for found in source.values:
         if values.get(found.key, "") != texts.get(found.key, found.value):
             raise ConflictError(
-                f"{source.given}: {found.key} is built from migrated variables, so its value would change",
+                f"{source.given_path}: {found.key} is built from migrated variables, so its value would change",
                 hint=f"migrate {found.key} as well, or keep the values in the file (treatment=keep)",
             )
     return after
@@ -333,9 +333,9 @@ def _plan_comments(raw: bytes, values: Sequence[FoundValue]) -> list[tuple[Found
     results = []
     starts = [0, *(end.end() for end in _NEWLINE.finditer(raw))]
     for found in values:
-        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.places, *found.overridden_places)]
-        for place in found.overridden_places:
+        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.slots, *found.overridden_slots)]
+        for place in found.overridden_slots:
             begins += [end.end() for end in _NEWLINE.finditer(raw, place.begin, place.end)]
         offsets = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
-        results.append((found._replace(places=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))
+        results.append((found._replace(slots=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))
     return results

@@ -23,7 +23,7 @@ from . import drafts
 from .attachments import read_edit_values, save_move
 from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .plan import FileRewrite, MigrationStep, PrecomputedEdit, build_plan_from_steps, read_value_to_store
-from .transaction import MigrationContext, finish, write_drafts
+from .transaction import MigrationContext, commit_migration, write_drafts
 
 
 def resume(
@@ -36,7 +36,7 @@ def resume(
         NotFoundError: its values came from where they cannot be read again, and not all of them were stored.
     """
     fingerprints = writer.fingerprints
-    yield from writer.records.unlock(journal)
+    yield from writer.reader.unlock(journal)
     yield from save_move(writer, journal)
     journal = yield from clean_up_drafts(context, writer, journal)
     unchanged_files: dict[int, ValueFile] = {}
@@ -51,15 +51,15 @@ def resume(
             raise _build_modified_error(file)
     steps = yield from _list_remaining_steps(context.operations, writer, journal, unchanged_files)
     first = journal.items[0]
-    declared = yield from notes.read_declared(writer.records, journal)
+    declared = yield from notes.read_declared(writer.reader, journal)
     edit = yield from _read_edit(writer, journal, unchanged_files)
     plan = build_plan_from_steps(
         first.service, first.treatment, steps, fingerprints, first.provider, declared=declared, edit=edit
     )
-    plan = plan._replace(manifest_changes=(yield from notes.read_side_files(writer.records, journal)))
+    plan = plan._replace(manifest_changes=(yield from notes.read_side_files(writer.reader, journal)))
     journal = yield from _update_fingerprints(writer, journal, plan.rewrites)
     yield from write_drafts(context, journal, plan.rewrites)
-    return (yield from finish(context, writer, journal, plan))
+    return (yield from commit_migration(context, writer, journal, plan))
 
 
 def _read_edit(
@@ -71,7 +71,7 @@ def _read_edit(
         return None
     contents = {}
     for number in numbers:
-        edited = yield from notes.read_attachment(writer.records, journal, notes.get_edited_file_key(number))
+        edited = yield from notes.read_attachment(writer.reader, journal, notes.get_edited_file_key(number))
         if edited is not None:
             contents[journal.items[number].path or ""] = edited
     return PrecomputedEdit(batch, contents)
@@ -84,7 +84,7 @@ def _update_fingerprints(
     for number, file in enumerate(journal.items):
         for rewrite in rewrites:
             if rewrite.path == file.path and not writer.fingerprints.matches(file.after, "file", rewrite.after):
-                after = writer.fingerprints.of("file", rewrite.after)
+                after = writer.fingerprints.compute("file", rewrite.after)
                 journal = yield from writer.update_item(journal, number, file._replace(after=after))
     return journal
 
@@ -133,7 +133,7 @@ def _reread_file(file: FileRecord, operations: Operations) -> Flow[ValueFile]:
         from ..project.sops_decryption import decrypt_file
 
         found = (yield from decrypt_file(found, operations.timeout)).source
-    return found._replace(given=file.given)
+    return found._replace(given_path=file.given)
 
 
 def _list_remaining_steps(
@@ -147,7 +147,7 @@ def _list_remaining_steps(
     names = list(dict.fromkeys(note.name for file in journal.items for note in file.entries))
     stored = yield from operations.get_readable(service, names)
     lost = {name for name, error in stored.unreadable.items() if isinstance(error, CorruptError)}  # it is lost anyway
-    edit_values = yield from read_edit_values(writer.records, journal)
+    edit_values = yield from read_edit_values(writer.reader, journal)
     steps: list[MigrationStep] = []
     for number, file in enumerate(journal.items):
         if number not in unchanged_files:

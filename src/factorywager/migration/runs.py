@@ -24,7 +24,7 @@ class MigrationSelector(NamedTuple):
         folder: if no file is given: the migrations of files in this folder, or named from it; if there are none,
             those that were begun in it.  ``None`` for every folder.
         service: only those into this service; ``None`` for any.
-        moves: by identity, the new paths of migrations whose folder has moved; see `moves.find_moves`.
+        moves: by identity, the new paths of migrations whose folder has moved; see `moves.find_relocated_migrations`.
         project_runs: the identities of the project's migrations, for a folder that has none itself.
 
     .. versionadded:: 1.4
@@ -37,7 +37,7 @@ class MigrationSelector(NamedTuple):
     moves: Mapping[str, Mapping[str, str]] | None = None
     project_runs: frozenset[str] = frozenset()
 
-    def locate(self, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
+    def update_moved_paths(self, journals: Sequence[Journal[FileRecord]]) -> list[Journal[FileRecord]]:
         """Return these journals with their files' current paths."""
         return [apply_move(journal, (self.moves or {}).get(journal.identity, {})) for journal in journals]
 
@@ -48,7 +48,9 @@ class MigrationSelector(NamedTuple):
             NotFoundError: there is no migration with this id, or of a file that was named.
             ArgumentValueError: the id fits several.
         """
-        found = [journal for journal in self.locate(journals) if self.service in (None, journal.items[0].service)]
+        found = [
+            journal for journal in self.update_moved_paths(journals) if self.service in (None, journal.items[0].service)
+        ]
         if self.run is not None:
             return [self._by_id(self.run, found)]
         if not self.files:

@@ -14,7 +14,7 @@ from ..detection.common_words import is_common_word
 from ..errors import ArgumentValueError, BestPracticeWarning, ConflictError, CorruptError, NotFoundError, warn
 from ..flow import Flow
 from ..formats.classification import PLACEHOLDER, Judgement, judge_found_value
-from ..formats.document import OTHERS_STAY
+from ..formats.document import DUPLICATES_STAY_REMARK
 from ..formats.found import FoundValue, ValueOrigin
 from ..model import standard_names
 from ..model.op_references import OP_UNRESOLVED, has_op_reference
@@ -61,7 +61,7 @@ class SkippedValue(NamedTuple):
     """One value that stays where it is.
 
     Attributes:
-        reason: the reason why it looks like a secret; ``None`` if it does not.
+        secret_reason: the reason why it looks like a secret; ``None`` if it does not.
         skip_reason: the reason why it stays: ``configuration``, ``a reference of 1Password (op://)``, ``not taken``.
         must_stay: whether no option can migrate it, because the program that reads the file expands or ignores it.
 
@@ -71,7 +71,7 @@ class SkippedValue(NamedTuple):
 
     source: ValueFile
     found: FoundValue
-    reason: str | None
+    secret_reason: str | None
     skip_reason: str
     must_stay: bool
 
@@ -149,15 +149,15 @@ def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenVal
     results: list[SkippedValue] = []
     distinct = _list_distinctive_values(chosen)
     for source in sources:
-        for found in source.found:
+        for found in source.values:
             is_selected, refers = (id(source), found.key) in taken, is_reference(found.value)
             if found.value and not is_selected and not refers:
                 results.append(_describe_skipped(source, found, distinct))
             reasons = [find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values]
             reason = next(filter(None, reasons), None)
             if reason is not None or (reasons and refers and not is_selected):
-                results.append(SkippedValue(source, found, reason, OTHERS_STAY, must_stay=True))
-        if not is_example(source.given or ""):
+                results.append(SkippedValue(source, found, reason, DUPLICATES_STAY_REMARK, must_stay=True))
+        if not is_example(source.given_path or ""):
             lines = ((FoundValue(f"line {line}", "", line), reason) for line, reason in find_unparsed_secrets(source))
             results += [SkippedValue(source, found, reason, STRAY_SECRET, must_stay=True) for found, reason in lines]
     return results
@@ -174,7 +174,7 @@ def classify_value(source: ValueFile, found: FoundValue) -> Judgement:
 
     .. versionadded:: 1.4
     """
-    judgement = judge_found_value(found, example=is_example(source.given or ""))
+    judgement = judge_found_value(found, example=is_example(source.given_path or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     if (
         is_variable and not judgement.must_stay and has_op_reference(found.value)
@@ -188,12 +188,12 @@ def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[s
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
     if reason is None and _contains_secret(found, distinct):
         reason = "another secret in it"
-    return SkippedValue(source, found, reason, judgement.why_not or "not taken", judgement.must_stay)
+    return SkippedValue(source, found, reason, judgement.exclusion_reason or "not taken", judgement.must_stay)
 
 
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
     """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
-    known_names = {found.key for source in sources for found in source.found}
+    known_names = {found.key for source in sources for found in source.values}
     only = selection.only or ()
     for variable in dict.fromkeys(selection.without):
         if variable not in known_names:
@@ -225,7 +225,7 @@ def _list_selected(source: ValueFile, selection: MigrationSelection, service: st
         if not wanted and selection.only is None:
             is_secret = selection.secrets and judgement.suspicion is not None
             refers = is_reference(found.value)
-            is_empty = judgement.why_not == PLACEHOLDER and not refers
+            is_empty = judgement.exclusion_reason == PLACEHOLDER and not refers
             wanted = is_secret or (key in known and not is_empty) or (refers and selection.references)
         if wanted and not judgement.must_stay:
             name = selection.names.get(key) or selection.entries.get(key) or _find_referred_entry(found.value, service)
@@ -299,7 +299,9 @@ def _build_clash_error(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, de
     messages: list[str] = []
     for first, second in clashes:
         if first.found.key == second.found.key:
-            messages.append(f"{first.found.key} has different values in {first.source.given} and {second.source.given}")
+            messages.append(
+                f"{first.found.key} has different values in {first.source.given_path} and {second.source.given_path}"
+            )
         else:
             messages.append(f"{first.found.key} and {second.found.key} would both be stored as {second.name}")
     first, second = clashes[0]
@@ -321,7 +323,7 @@ def find_tool_service(sources: Sequence[ValueFile]) -> str | None:
     Raises:
         ArgumentValueError: they belong to several.
     """
-    owners = (found.owner for source in sources for found in source.found)
+    owners = (found.owner for source in sources for found in source.values)
     services = list(dict.fromkeys(owner.service for owner in owners if owner is not None))
     if len(services) > 1:
         raise ArgumentValueError(
@@ -337,6 +339,6 @@ def limit_to_service(source: ValueFile, service: str) -> ValueFile:
         found
         if found.owner is None or found.owner.service == service
         else found._replace(origin=ValueOrigin(f"it belongs to the service {found.owner.service}", is_external=True))
-        for found in source.found
+        for found in source.values
     ]
-    return source._replace(found=values)
+    return source._replace(values=values)

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ..errors import CanceledError, FactoryWagerError
 from ..model import Ref, Secret
-from ..operations.follow import check_reachable
-from ..project.dotenv.lines import name_shadowed_entry
+from ..operations.follow import reject_reserved_service
+from ..project.dotenv.lines import get_shadowed_entry_name
 from ..project.inventory import take_inventory
 from ..project.outcome import ValueStatus, wipe_outcomes
 from .checkout import open_resolver
-from .write_back import FileWithStandIns, StandIn, StoredEntry
+from .write_back import FileWithPlaceholders, Placeholder, StoredEntry
 
 if TYPE_CHECKING:
     from ..flow import Flow
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ..project.resolver import Resolver
 
 
-class StandInValues:
-    """Reads the values of `StandIn` lines.  The caller wipes them.
+class PlaceholderValues:
+    """Reads the values of `Placeholder` lines.  The caller wipes them.
 
     Args:
         open_store: opens a store that a reference names.
@@ -42,11 +42,11 @@ class StandInValues:
         self._open_store = open_store
         self._is_needed = is_needed
 
-    def resolve(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
+    def resolve(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
         """Fill `delivered`.  The first file with a variable's mark decides its value."""
         for file in files:
             found = self.delivered.setdefault(file.path, {})
-            marks = [mark for mark in file.stand_ins if mark.is_declared and mark.variable not in found]
+            marks = [mark for mark in file.placeholders if mark.is_declared and mark.variable not in found]
             if file.project is not None and marks:
                 with closing(open_resolver(self._operations, file.project)) as resolver:
                     try:
@@ -54,17 +54,17 @@ class StandInValues:
                     except FactoryWagerError as error:
                         found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
 
-    def follow_references(self, files: Iterable[FileWithStandIns]) -> Flow[None]:
+    def follow_references(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
         """Fill `reference_values` and `absent` for the placeholders that `resolve` has not answered."""
         names: dict[tuple[str | None, str], set[str]] = {}
         for file in files:
-            for mark in file.stand_ins:
+            for mark in file.placeholders:
                 if not (mark.is_foreign or (mark.is_declared and mark.variable in self.delivered[file.path])):
-                    for store, ref in mark.places:
+                    for store, ref in mark.entries:
                         names.setdefault((store, ref.service), set()).add(ref.name)
         for (store, service), entry_names in names.items():
             try:
-                check_reachable(self._operations, service)
+                reject_reserved_service(self._operations, service)
                 with nullcontext(self._operations) if store is None else closing(self._open_store(store)) as opened:
                     found = yield from (opened if self._is_needed else opened.locked()).get_many(
                         service, sorted(entry_names)
@@ -86,7 +86,7 @@ class StandInValues:
                 value.wipe()
 
     def _resolve_marks(
-        self, resolver: Resolver, marks: Sequence[StandIn], found: dict[str, Secret | str]
+        self, resolver: Resolver, marks: Sequence[Placeholder], found: dict[str, Secret | str]
     ) -> Flow[None]:
         """A file gets the stored text if `run` would expand it, reject it, or prefer that of ``.env.local``."""
         raw = {mark.variable: mark.is_shadowed for mark in marks if mark.is_shadowed or mark.is_template}
@@ -116,7 +116,7 @@ def _read_stored(
 ) -> Flow[None]:
     inventory = yield from take_inventory(resolver, names, everywhere=False)
     for name in names:
-        entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
+        entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
         for place in inventory.list_places(name):
             is_wanted = place.ref is not None and place.ref.name == entry if name in shadowed else place.is_used
             if is_wanted and place.kind != "dotenv" and (value := (yield from inventory.read_value(place))):

@@ -27,14 +27,14 @@ from ..model import Ref, Secret
 from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
-from ..operations.limits import PlannedEntry, require_fit
+from ..operations.limits import PlannedEntry, require_within_limits
 from ..project.migrated import notes
 from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal, Stage
 from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
 from . import drafts
-from .attachments import PUBLIC_NAMES, build_file_notes, encode_attachments, read_permissions
+from .attachments import PUBLIC_NAMES, build_file_records, encode_attachments, read_permissions
 from .plan import FileRewrite, MigrationPlan, MigrationStep
 from .runs import get_real_cwd
 
@@ -54,7 +54,7 @@ class MigrationPhase(StrEnum):
     CHANGING = "updating files"
     UNDOING = "recording the undo"
     RESTORING = "restoring files"
-    TAKING_BACK = "reverting secrets"
+    REVERTING = "reverting secrets"
     FINISHING = "finishing"
 
 
@@ -156,9 +156,9 @@ def check_limits(operations: Operations, plan: MigrationPlan) -> Flow[None]:
             keep = "keep them in the file by excluding each one (without=VARIABLE)"
         return keep if otherwise is None else f"{keep}, or {otherwise}"
 
-    writes = [step for step in plan.steps if step.writes]
+    writes = [step for step in plan.steps if step.needs_write]
     entries = [PlannedEntry(step.found.key, Ref(plan.service, step.name), step.value) for step in writes]
-    return require_fit(operations, entries, advise)
+    return require_within_limits(operations, entries, advise)
 
 
 def apply_plan(
@@ -177,7 +177,7 @@ def apply_plan(
     except StoreError:
         yield from writer.drop(journal)  # nothing has happened
         raise
-    return (yield from finish(context, writer, journal, plan))
+    return (yield from commit_migration(context, writer, journal, plan))
 
 
 def check_plan(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
@@ -216,7 +216,7 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         wrong = []
         for name, step in moves.items():
             ref, value = Ref(plan.service, name), stored.get(name)
-            if value is not None and is_protected(value) and not step.writes:  # it was unlocked for the plan
+            if value is not None and is_protected(value) and not step.needs_write:  # it was unlocked for the plan
                 value = stored[name] = yield from context.operations.decrypt(ref, value)
             if value is None or not context.operations.is_same(ref, value, step.value):
                 wrong.append(name)
@@ -249,7 +249,7 @@ def require_unchanged(context: MigrationContext, plan: MigrationPlan) -> Flow[No
         for source_ in {id(step.source): step.source for step in plan.steps}.values():
             if source_.path is not None and drafts.read(source_.path) != source_.raw:
                 raise ConflictError(
-                    f"{source_.given} was modified by another process during the migration, so it was not updated",
+                    f"{source_.given_path} was modified by another process during the migration, so it was not updated",
                     hint="run the same command again to migrate the file's current contents",
                 )
 
@@ -267,7 +267,7 @@ def _begin(
     for file in plan.final_manifest_changes:
         yield context.make_work_request(partial(file.write, dry_run=True))
     permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
-    files = build_file_notes(plan, permissions)
+    files = build_file_records(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
     attachments = {
         notes.get_original_file_key(number): Secret(raw[file.path])
@@ -278,13 +278,13 @@ def _begin(
     if plan.overwrites:
         previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
         attachments |= {notes.get_previous_value_key(name): value for name, value in previous_values.items()}
-    protected = _choose_owners(plan, attachments)
+    protected = _map_protected_attachments(plan, attachments)
     if not notes.names_imply_folder(files) and (folder := get_real_cwd()):
-        attachments[notes.FOLDER_NAME] = Secret(os.fsencode(folder))
+        attachments[notes.FOLDER_ATTACHMENT] = Secret(os.fsencode(folder))
     if plan.declared:
-        attachments[notes.DECLARED_NAME] = Secret(" ".join(sorted(plan.declared)))
+        attachments[notes.DECLARED_ATTACHMENT] = Secret(" ".join(sorted(plan.declared)))
     if plan.manifest_changes:
-        attachments[notes.SIDE_FILES_NAME] = Secret(notes.encode_side_files(plan.manifest_changes))
+        attachments[notes.SIDE_FILES_ATTACHMENT] = Secret(notes.encode_side_files(plan.manifest_changes))
     try:
         return (yield from writer.begin(files, attachments, context.now, protected))
     finally:
@@ -292,7 +292,7 @@ def _begin(
             value.wipe()
 
 
-def _choose_owners(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> dict[str, Ref]:
+def _map_protected_attachments(plan: MigrationPlan, attachments: Mapping[str, Secret]) -> dict[str, Ref]:
     """Return the ``protected`` argument of `JournalWriter.begin`: everything that may contain a value."""
     refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
     if not refs:
@@ -319,7 +319,7 @@ def write_drafts(context: MigrationContext, journal: Journal[FileRecord], change
         raise
 
 
-def finish(
+def commit_migration(
     context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], plan: MigrationPlan
 ) -> Flow[Journal[FileRecord]]:
     file_drafts = _make_drafts(journal, plan.rewrites)

@@ -91,10 +91,10 @@ def undo(
     Raises:
         ConflictError: a file was changed or removed since, or cannot be looked at; nothing was undone.
     """
-    yield from writer.records.unlock(journal)
+    yield from writer.reader.unlock(journal)
     journal = yield from clean_up_drafts(context, writer, journal)
     restore_plan = yield from _plan_restores(
-        context, writer.records, writer.fingerprints, journal, DryRunState(), force=force
+        context, writer.reader, writer.fingerprints, journal, DryRunState(), force=force
     )
     yield from save_move(writer, journal)
     for one in restore_plan.files_to_restore:
@@ -105,12 +105,12 @@ def undo(
     for number, one in enumerate(restore_plan.files_to_restore, 1):
         yield from _restore(context, writer, journal, one)
         context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.files_to_restore)))
-    manifest_items = yield from undo_manifests(context, writer.records, journal, journals, writer)
+    manifest_items = yield from undo_manifests(context, writer.reader, journal, journals, writer)
     verdicts = yield from decide_verdicts(
-        context, writer.records, writer.fingerprints, journal, journals, restore_plan.only_copies
+        context, writer.reader, writer.fingerprints, journal, journals, restore_plan.only_copies
     )
     if keep_shared:
-        verdicts = yield from _keep_shared(context, writer.records, journal, verdicts)
+        verdicts = yield from _keep_shared(context, writer.reader, journal, verdicts)
     yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
@@ -270,7 +270,7 @@ def _record_merge(
     yield from writer.save_value(journal, notes.get_merged_file_key(target.number), backup)
     backup.wipe()
     file = target.file._replace(
-        before=fingerprints.of("file", merged), after=fingerprints.of("file", target.now or b"")
+        before=fingerprints.compute("file", merged), after=fingerprints.compute("file", target.now or b"")
     )
     return (yield from writer.update_item(journal, target.number, file))
 
@@ -364,15 +364,15 @@ def _check_restorable(journal: Journal[FileRecord], target: _FileToRestore, raw:
 def _restore(
     context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], target: _FileToRestore
 ) -> Flow[None]:
-    raw = yield from _read_backup(writer.records, writer.fingerprints, journal, target.number)
+    raw = yield from _read_backup(writer.reader, writer.fingerprints, journal, target.number)
     _, draft = get_draft_pair(journal, target.number)
 
     def work() -> None:
         if target.now is None:
-            draft.write(raw, target.file.access.mode, within=target.file.access)
-            draft.place()
+            draft.write(raw, target.file.permissions.mode, max_permissions=target.file.permissions)
+            draft.move_into_place()
         else:
-            draft.write(raw, within=target.file.access)
+            draft.write(raw, max_permissions=target.file.permissions)
             draft.swap(target.now)
 
     yield context.make_work_request(work)

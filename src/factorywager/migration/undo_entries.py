@@ -193,15 +193,15 @@ def undo_entries(
 ) -> Flow[None]:
     """Remove or restore the entries as these verdicts say."""
     service, entries = journal.items[0].service, index_entries(journal)
-    previous_values = yield from _read_previous_values(writer.records, journal, entries)
+    previous_values = yield from _read_previous_values(writer.reader, journal, entries)
     inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryRecord]]] = {}  # by the heir's file
     for verdict in verdicts:
         for heir in verdict.successors:
             _, inherited_entries = inherited.setdefault((heir.journal.identity, heir.number), (heir, {}))
             inherited_entries[verdict.name] = entries[verdict.name]
     for heir, inherited_entries in inherited.values():
-        yield from _hand_over_entries(writer, heir, inherited_entries, previous_values)
-    protected = (yield from writer.records.read_protected(journal)).values()
+        yield from _transfer_entries(writer, heir, inherited_entries, previous_values)
+    protected = (yield from writer.reader.read_protected(journal)).values()
     is_one_file = isinstance((yield from context.operations.serving(context.operations.terms())), RevisesMany)
     values_by_expiry: dict[datetime | None, dict[str, Secret]] = {}  # by expiry date
     done = 0
@@ -219,7 +219,7 @@ def undo_entries(
                 yield from operations.set(ref, previous, options)
         if verdict.outcome != "removed":
             done += 1
-            context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
+            context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
     for date, values in values_by_expiry.items():
         yield from context.operations.set_many(service, values, Options(date))
     removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
@@ -229,7 +229,7 @@ def undo_entries(
         yield from context.operations.delete_many(service, batch)
         for _ in batch:
             done += 1
-            context.progress(Progress(MigrationPhase.TAKING_BACK, done, len(verdicts)))
+            context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
 
 
 def _find_claims(journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]) -> dict[str, list[_EntryClaim]]:
@@ -290,7 +290,7 @@ def _read_previous_values(
     return {names[saved_name]: value for saved_name, value in found.items()}
 
 
-def _hand_over_entries(
+def _transfer_entries(
     writer: JournalWriter[FileRecord],
     heir: _EntryClaim,
     inherited_entries: Mapping[str, EntryRecord],

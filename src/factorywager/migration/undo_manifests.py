@@ -45,7 +45,7 @@ def undo_manifests(
     for file in reversed((yield from notes.read_side_files(records, journal))):
         if file.private and journal.items[0].service in services:
             continue
-        heir = None if file.private else _find_heir(file, journal, journals)
+        heir = None if file.private else _find_successor(file, journal, journals)
         outcome: _Outcome = "kept"
         if heir is None:
             action = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
@@ -54,7 +54,9 @@ def undo_manifests(
             yield from save_move(target, heir)  # its manifests are kept under their current paths from here on
             heir_files = yield from notes.read_side_files(records, heir)
             yield from target.save_value(
-                heir, notes.SIDE_FILES_NAME, Secret(notes.encode_side_files([*dict.fromkeys([file, *heir_files])]))
+                heir,
+                notes.SIDE_FILES_ATTACHMENT,
+                Secret(notes.encode_side_files([*dict.fromkeys([file, *heir_files])])),
             )
         if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
@@ -64,7 +66,7 @@ def undo_manifests(
     return [*reversed(items.values())]
 
 
-def _find_heir(
+def _find_successor(
     file: ManifestChange, journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]
 ) -> Journal[FileRecord] | None:
     """The next migration of the same import with files that this manifest applies to; it takes the manifest over."""

@@ -38,12 +38,12 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
     if source.is_encrypted:
         return []
     rest = bytearray(source.raw)
-    for found in source.found:
+    for found in source.values:
         if found.origin is None and describe_indirect_value(found.value.strip()) is not None:
             continue  # it stays, with the secret that may be a part of it
-        for place in found.places:
+        for place in found.slots:
             rest[place.begin : place.end] = b" " * (place.end - place.begin)
-    known_values = {text for found in source.found for text in (found.value, *found.overridden_values)}
+    known_values = {text for found in source.values for text in (found.value, *found.overridden_values)}
     lines: dict[int, str] = {}
     for begin, end, reason in _find_hits(bytes(rest)):
         if source.raw[begin:end].decode(errors="replace") not in known_values:

@@ -13,16 +13,16 @@ from ..errors import CorruptError, FactoryWagerError
 from ..formats import dotenv
 from ..model import Ref, Secret
 from ..model.reference import SCHEME, parse
-from ..project.dotenv.file_names import is_copy, is_dotenv_name, is_example, parse_mode
+from ..project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.header import remove_header
-from ..project.dotenv.lines import DotenvLine, index_lines, name_shadowed_entry
+from ..project.dotenv.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from ..project.dotenv.loaders import LOADERS, DotenvLoader
-from ..project.dotenv.values import list_used_variables, needs_op, unquote_template
+from ..project.dotenv.values import has_1password_reference, list_used_variables, unquote_template
 from ..project.trust import Trust
 from . import drafts
 from .checkout import Checkout, load_project
 from .importing.value_syntax import parse_written_value
-from .merging_edits import DotenvStatement, has_stand_ins, join_statements, split_statements
+from .merging_edits import DotenvStatement, has_placeholders, join_statements, split_statements
 
 if TYPE_CHECKING:
     from ..project.project import Project
@@ -38,28 +38,28 @@ class StoredEntry(NamedTuple):
     ref: Ref
 
 
-class StandIn(NamedTuple):
+class Placeholder(NamedTuple):
     """A placeholder: a comment or reference that a file has in place of a stored value.
 
     Attributes:
-        number: its index in `FileWithStandIns.statements`.
-        places: the entries that may have the value, the strongest first.
+        statement_index: its index in `FileWithPlaceholders.statements`.
+        entries: the entries that may have the value, the strongest first.
         is_foreign: whether the line names another project's service, which `run` would not read either.
         is_template: whether the stored text has ``${NAME}`` for the loader to expand.
         is_declared: whether `run` takes its value from the declaration, wherever the line points.
         is_shadowed: see `DotenvLine.is_shadowed`.
     """
 
-    number: int
+    statement_index: int
     variable: str
-    places: Sequence[StoredEntry]
+    entries: Sequence[StoredEntry]
     is_foreign: bool = False
     is_template: bool = False
     is_declared: bool = False
     is_shadowed: bool = False
 
 
-class FileWithStandIns(NamedTuple):
+class FileWithPlaceholders(NamedTuple):
     """A dotenv or configuration file, with the placeholders that it has for stored values.
 
     Attributes:
@@ -70,12 +70,12 @@ class FileWithStandIns(NamedTuple):
     path: str
     raw: bytes
     statements: Sequence[DotenvStatement]
-    stand_ins: Sequence[StandIn]
+    placeholders: Sequence[Placeholder]
     loaders: Sequence[str] | None
     project: Project | None = None
 
     def __repr__(self) -> str:
-        return f"FileWithStandIns({self.path!r})"
+        return f"FileWithPlaceholders({self.path!r})"
 
 
 class WriteBack(NamedTuple):
@@ -87,7 +87,7 @@ class WriteBack(NamedTuple):
         shell_unsafe: those of `written` whose quoting suits the project's loaders, but not a shell.
     """
 
-    file: FileWithStandIns
+    file: FileWithPlaceholders
     after: bytes
     written: Sequence[str]
     problems: Mapping[str, str]
@@ -113,7 +113,7 @@ class WriteBack(NamedTuple):
 
 def read_dotenvs(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[FileWithStandIns]:
+) -> list[FileWithPlaceholders]:
     """The dotenv files of a project and its apps.
 
     Args:
@@ -133,18 +133,18 @@ def read_dotenvs(
         raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
         if raw is not None:
             project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
-            file = FileWithStandIns(path, raw, split_statements(raw), (), loaders, project)
-            files.append(file._replace(stand_ins=_find_marks(file, folder)))
+            file = FileWithPlaceholders(path, raw, split_statements(raw), (), loaders, project)
+            files.append(file._replace(placeholders=_find_placeholders(file, folder)))
     return files
 
 
-def mark_outdated(
-    file: FileWithStandIns,
-    before: FileWithStandIns,
+def find_outdated_lines(
+    file: FileWithPlaceholders,
+    before: FileWithPlaceholders,
     delivered: Mapping[str, Secret | str],
     loaders: Sequence[DotenvLoader],
     changed: Container[Ref],
-) -> list[StandIn]:
+) -> list[Placeholder]:
     """Marks for the lines that undoing gives another value than the one that `run` delivers now.
 
     Args:
@@ -158,38 +158,38 @@ def mark_outdated(
     }
     by_hand = {candidate.line.name for candidate in before.statements if candidate.line and candidate.has_value}
 
-    def is_outdated(mark: StandIn, statement: DotenvStatement) -> bool:
+    def is_outdated(mark: Placeholder, statement: DotenvStatement) -> bool:
         is_built = not (mark.is_template or lines.keys().isdisjoint(list_used_variables(statement.text)))
-        if is_built or needs_op(statement.text):  # only `op` knows this line's value
-            return any(place.ref in changed for place in mark.places)
+        if is_built or has_1password_reference(statement.text):  # only `op` knows this line's value
+            return any(place.ref in changed for place in mark.entries)
         return not _has_value(statement, delivered[mark.variable], loaders)
 
     return [
-        mark._replace(number=lines[name][0])
-        for name, mark in {mark.variable: mark for mark in before.stand_ins if mark.is_declared}.items()
+        mark._replace(statement_index=lines[name][0])
+        for name, mark in {mark.variable: mark for mark in before.placeholders if mark.is_declared}.items()
         if name in lines and name in delivered and name not in by_hand and is_outdated(mark, lines[name][1])
     ]
 
 
 def plan_write_back(
-    file: FileWithStandIns,
+    file: FileWithPlaceholders,
     delivered: Mapping[str, Secret | str],
     referred: Mapping[StoredEntry, Secret],
     loaders: Sequence[DotenvLoader],
 ) -> WriteBack:
     """Plan to replace a file's placeholders with their values; the header comment goes once none is left."""
     statements, written, problems, unsourceable = list(file.statements), [], {}, []
-    for mark in file.stand_ins:
+    for mark in file.placeholders:
         value = delivered.get(mark.variable) if mark.is_declared else None
         if value is None and mark.is_foreign:
-            value = describe_foreign_stand_in(mark)
+            value = describe_foreign_placeholder(mark)
         if value is None:
-            missing = "not found in the store" if mark.places else "the line does not match any known secret"
-            value = next((referred[place] for place in mark.places if place in referred), missing)
+            missing = "not found in the store" if mark.entries else "the line does not match any known secret"
+            value = next((referred[place] for place in mark.entries if place in referred), missing)
         if isinstance(value, str):
             problems[mark.variable] = value
         elif (text := _quote_value(value, loaders, is_template=mark.is_template)) is not None:
-            statements[mark.number] = _assign_value(statements[mark.number], text)
+            statements[mark.statement_index] = _assign_value(statements[mark.statement_index], text)
             written.append(mark.variable)
             if not mark.is_template and not _suits_shell(text, value):
                 unsourceable.append(mark.variable)
@@ -197,7 +197,7 @@ def plan_write_back(
             titles = " and ".join(each.title for each in loaders)
             problems[mark.variable] = f"the value cannot be quoted so that {titles} will read it exactly"
     after = join_statements(statements, file.raw)
-    if not has_stand_ins(statements):
+    if not has_placeholders(statements):
         after = remove_header(after)
     return WriteBack(file, after, [*dict.fromkeys(written)], problems, unsourceable)
 
@@ -221,11 +221,11 @@ def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Seq
             yield from ((os.path.join(folder, name), table.loaders) for name in table.files)
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):
-            if is_dotenv_name(name) and not is_example(name) and not is_copy(name):
+            if is_dotenv_name(name) and not is_example(name) and not is_backup_copy(name):
                 yield os.path.join(folder, name), None
 
 
-def _find_marks(file: FileWithStandIns, folder: str) -> list[StandIn]:
+def _find_placeholders(file: FileWithPlaceholders, folder: str) -> list[Placeholder]:
     lines = [(number, one.line) for number, one in enumerate(file.statements) if one.line is not None]
     assigned = {line.name for _, line in lines if line.form != "comment"}
     project, marks = file.project, []
@@ -233,15 +233,15 @@ def _find_marks(file: FileWithStandIns, folder: str) -> list[StandIn]:
     is_foreign = cache(lambda service: is_foreign_service(project or load_project(folder), service))
     for number, line in lines:
         if line.form == "reference":
-            mark = StandIn(number, line.name, _list_declared(line, project))
+            mark = Placeholder(number, line.name, _list_declared(line, project))
         elif (line.name not in assigned or line.form == "value") and line.text.lstrip("'\"").startswith(SCHEME):
             places = list_referenced_entries(line.text.strip("'\""))
-            mark = StandIn(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
+            mark = Placeholder(number, line.name, places, any(is_foreign(one.ref.service) for one in places))
         else:
             continue
         if project is not None and line.name in declared:
             is_own = file.loaders is not None or all(
-                one.ref.service in project.manifest.services for one in mark.places
+                one.ref.service in project.manifest.services for one in mark.entries
             )
             is_template, is_declared = bool(declared[line.name].expand), is_own and line.form != "value"
             mark = mark._replace(is_template=is_template, is_declared=is_declared, is_shadowed=line.is_shadowed)
@@ -257,9 +257,9 @@ def is_foreign_service(project: Project | None, service: str) -> bool:
     return not (service in own_services or service.rpartition("/")[0] in own_services or Trust().is_allowed(project))
 
 
-def describe_foreign_stand_in(mark: StandIn) -> str:
-    """Why a mark that `StandIn.is_foreign` gets no value, and what to do."""
-    return f"the secret belongs to another project (to use it anyway, add --service {mark.places[0].ref.service})"
+def describe_foreign_placeholder(mark: Placeholder) -> str:
+    """Why a mark that `Placeholder.is_foreign` gets no value, and what to do."""
+    return f"the secret belongs to another project (to use it anyway, add --service {mark.entries[0].ref.service})"
 
 
 def list_referenced_entries(reference: str) -> list[StoredEntry]:
@@ -275,7 +275,7 @@ def _list_declared(line: DotenvLine, project: Project | None) -> list[StoredEntr
     declaration = None if project is None else project.manifest.declarations.get(line.name)
     if project is None or declaration is None:
         return []
-    entry = name_shadowed_entry(declaration.entry) if line.is_shadowed else declaration.entry
+    entry = get_shadowed_entry_name(declaration.entry) if line.is_shadowed else declaration.entry
     return [StoredEntry(None, Ref(service, entry)) for service in project.manifest.services_of(line.name)]
 
 

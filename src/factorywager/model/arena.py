@@ -68,7 +68,7 @@ class Arena:
         """
         return partial(str, self._view[region], "utf-8")
 
-    def holds(self, region: slice, value: memoryview) -> bool:
+    def equals(self, region: slice, value: memoryview) -> bool:
         """Whether the value at that place is this one, compared in constant time."""
         from hmac import compare_digest
 

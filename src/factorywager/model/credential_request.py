@@ -12,7 +12,7 @@ from .named_tuple import NamedTuple
 
 RequestAction: TypeAlias = Literal["get", "store", "erase", "list"]
 
-_PLAIN: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+")
+_URL_SAFE_CHARACTERS: Final = frozenset("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+")
 
 
 class CredentialRequest(NamedTuple):
@@ -74,19 +74,19 @@ class ToolReply(NamedTuple):
     contains_error: bool = False
 
 
-def entry_name(tool: str, place: str, user: str = "") -> str:
+def format_credential_name(tool: str, place: str, user: str = "") -> str:
     """The name of an entry: ``git:https://alice@example.com/team``, ``aws:default``."""
     scheme, mark, rest = place.partition("://")
     if not mark:
         scheme, rest = "", place
-    if user and not _PLAIN.issuperset(user):
+    if user and not _URL_SAFE_CHARACTERS.issuperset(user):
         from urllib.parse import quote
 
         user = quote(user, safe="")
     return f"{tool}:{scheme}{mark}{user}{'@' if user else ''}{rest}"
 
 
-def parse_entry_name(tool: str, name: str) -> tuple[str, str] | None:
+def parse_credential_name(tool: str, name: str) -> tuple[str, str] | None:
     """The place and the user of an entry's name, or ``None`` if it is not one of this tool's."""
     if not name.startswith(f"{tool}:"):
         return None

@@ -37,7 +37,7 @@ def user_home() -> str | None:
 _STORE: Final = "vault"
 
 
-def default_home(settings: Settings | None = None) -> str:
+def default_vault_directory(settings: Settings | None = None) -> str:
     """The directory of the user's vault: the setting ``home``, or else the platform's place for a user's data.
 
     Args:
@@ -61,8 +61,8 @@ def default_home(settings: Settings | None = None) -> str:
         ) from None
 
 
-def default_home_without_env() -> str:
-    """What `default_home` is for a process that has no variables but HOME.
+def vault_directory_without_env() -> str:
+    """What `default_vault_directory` is for a process that has no variables but HOME.
 
     Raises:
         UnavailableError: the user has no home directory.
@@ -70,7 +70,7 @@ def default_home_without_env() -> str:
     return _data_directory({}) or _require_user_home()
 
 
-def records_home(kind: str, store: str) -> str:
+def records_directory(kind: str, store: str) -> str:
     """Return the directory that holds one kind of records about a store's secrets.
 
     Args:
@@ -79,7 +79,7 @@ def records_home(kind: str, store: str) -> str:
     Raises:
         UnavailableError: the user has no home directory.
     """
-    return f"{default_home()}{os.sep}{kind}{os.sep}{store}"
+    return f"{default_vault_directory()}{os.sep}{kind}{os.sep}{store}"
 
 
 def _require_user_home() -> str:

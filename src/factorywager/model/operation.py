@@ -145,7 +145,7 @@ class Operation(NamedTuple):
         """The entry's name, if the operation means exactly one."""
         return self.names[0] if len(self.names) == 1 else None
 
-    def explain(self, error: StoreError, store: str) -> None:
+    def annotate_error(self, error: StoreError, store: str) -> None:
         """Add the store and the secret to an error, and warn that a write that timed out may have succeeded."""
         error.store = error.store or store
         if error.service is not None:

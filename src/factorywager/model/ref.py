@@ -11,30 +11,48 @@ from typing import Final
 from ..errors import ArgumentError, ArgumentTypeError, ArgumentValueError
 from .named_tuple import NamedTuple
 
-VAULT: Final = "com.factorywager.vault"  # the keys that open sealed vaults
-SCAN: Final = "com.factorywager.scan"  # the keys of scan's fingerprints and of proofs
-MIGRATIONS: Final = "com.factorywager.migrations"  # the records of migrations, in a vault of their own
-AUDIT: Final = "com.factorywager.audit"  # the first seeds of audit logs, and where each log was
-HISTORY: Final = "com.factorywager.history"  # expiry dates, in the vaults of the history
-OFFLINE: Final = "com.factorywager.offline"  # which services were read as a whole, in the copies of servers' values
-ROTATIONS: Final = "com.factorywager.rotations"  # which machine rotates an entry of a store that several use
-SYNCS: Final = "com.factorywager.syncs"  # which runs of `sync` a store has seen, so that an older copy is recognized
-TEAM: Final = "com.factorywager.team"  # the key that opens teams' files, and each team's keys as last seen
-AWS: Final = "com.factorywager.aws"  # cached sessions of roles that require MFA
-PROTECTION: Final = "com.factorywager.protection"  # the keys of protected secrets
-DOCTOR: Final = "com.factorywager.doctor"  # entries that are written to try a store, and deleted
-BENCH: Final = "com.factorywager.bench"  # a run of `bench` works in a service below it
+VAULT_KEYS_SERVICE: Final = "com.factorywager.vault"  # the keys that open sealed vaults
+SCAN_SERVICE: Final = "com.factorywager.scan"  # the keys of scan's fingerprints and of proofs
+MIGRATIONS_SERVICE: Final = "com.factorywager.migrations"  # the records of migrations, in a vault of their own
+AUDIT_SERVICE: Final = "com.factorywager.audit"  # the first seeds of audit logs, and where each log was
+HISTORY_SERVICE: Final = "com.factorywager.history"  # expiry dates, in the vaults of the history
+OFFLINE_SERVICE: Final = (
+    "com.factorywager.offline"  # which services were read as a whole, in the copies of servers' values
+)
+ROTATIONS_SERVICE: Final = "com.factorywager.rotations"  # which machine rotates an entry of a store that several use
+SYNCS_SERVICE: Final = (
+    "com.factorywager.syncs"  # which runs of `sync` a store has seen, so that an older copy is recognized
+)
+TEAM_KEYS_SERVICE: Final = "com.factorywager.team"  # the key that opens teams' files, and each team's keys as last seen
+AWS_SESSIONS_SERVICE: Final = "com.factorywager.aws"  # cached sessions of roles that require MFA
+PROTECTION_SERVICE: Final = "com.factorywager.protection"  # the keys of protected secrets
+DOCTOR_SERVICE: Final = "com.factorywager.doctor"  # entries that are written to try a store, and deleted
+BENCH_SERVICE: Final = "com.factorywager.bench"  # a run of `bench` works in a service below it
 
 # the user's own entries, which are not reserved
-HELPERS: Final = "com.factorywager.helpers"  # what git, docker and others have stored
-DEMO: Final = "com.factorywager.demo"  # the commands of a run of `demo` work in a service below it
+HELPERS_SERVICE: Final = "com.factorywager.helpers"  # what git, docker and others have stored
+DEMO_SERVICE: Final = "com.factorywager.demo"  # the commands of a run of `demo` work in a service below it
 
 MAX_NAME_LENGTH: Final = 4096  # characters of a new entry's name, and of its service; the longest real ones are URLs
 
 _RESERVED_SERVICES: Final = frozenset(
-    (VAULT, SCAN, MIGRATIONS, AUDIT, HISTORY, OFFLINE, ROTATIONS, SYNCS, TEAM, AWS, PROTECTION, DOCTOR, BENCH)
+    (
+        VAULT_KEYS_SERVICE,
+        SCAN_SERVICE,
+        MIGRATIONS_SERVICE,
+        AUDIT_SERVICE,
+        HISTORY_SERVICE,
+        OFFLINE_SERVICE,
+        ROTATIONS_SERVICE,
+        SYNCS_SERVICE,
+        TEAM_KEYS_SERVICE,
+        AWS_SESSIONS_SERVICE,
+        PROTECTION_SERVICE,
+        DOCTOR_SERVICE,
+        BENCH_SERVICE,
+    )
 )
-_RESERVED_PREFIXES: Final = (f"{BENCH}.",)
+_RESERVED_PREFIXES: Final = (f"{BENCH_SERVICE}.",)
 
 
 def is_reserved(service: str) -> bool:
@@ -46,7 +64,7 @@ def is_reserved(service: str) -> bool:
 
 
 def make_temporary_service(family: str) -> str:
-    """A new service below `BENCH` or `DEMO`, with a random name.
+    """A new service below `BENCH_SERVICE` or `DEMO_SERVICE`, with a random name.
 
     .. versionadded:: 1.4
     """
@@ -54,9 +72,9 @@ def make_temporary_service(family: str) -> str:
 
 
 # Bun's messages (Bun 1.4.4, seen by running it); the last is ours.
-EMPTY: Final = "Expected service and name to not be empty"
-HAS_NUL: Final = "Expected service, name, and value to be strings without null bytes"
-NOT_UTF8: Final = "Expected service, name, and value to be text that UTF-8 can encode"
+EMPTY_NAME_MESSAGE: Final = "Expected service and name to not be empty"
+NUL_MESSAGE: Final = "Expected service, name, and value to be strings without null bytes"
+NOT_UTF8_MESSAGE: Final = "Expected service, name, and value to be text that UTF-8 can encode"
 
 
 class Ref(NamedTuple):
@@ -84,14 +102,14 @@ class Ref(NamedTuple):
             service, name = to_plain_str(service), to_plain_str(name)
         # in the order in which Bun checks
         if not service or not name:
-            raise ArgumentTypeError(EMPTY)
+            raise ArgumentTypeError(EMPTY_NAME_MESSAGE)
         if "\0" in service or "\0" in name:
-            raise ArgumentValueError(HAS_NUL)
+            raise ArgumentValueError(NUL_MESSAGE)
         try:
             service.encode()
             name.encode()
         except UnicodeEncodeError:
-            raise ArgumentValueError(NOT_UTF8) from None
+            raise ArgumentValueError(NOT_UTF8_MESSAGE) from None
         return cls(service, name)
 
     @classmethod
@@ -156,12 +174,12 @@ def format_list_hint(store: str, missing: Ref) -> str:
     return f"run `fw list {flags}` to see the stored secrets"
 
 
-def is_variable(name: str) -> bool:
+def looks_like_variable(name: str) -> bool:
     """Whether a name looks like an environment variable: ``API_TOKEN``."""
     return name.isascii() and name.isupper() and name.isidentifier()
 
 
-def entry_name(variable: str) -> str:
+def variable_to_entry_name(variable: str) -> str:
     """Convert an environment variable to a secret's name: lower case, with dashes for underscores.
 
     Leading underscores stay, because a name that starts with a dash would be parsed as an option. Quotes in a key such

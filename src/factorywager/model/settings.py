@@ -22,7 +22,7 @@ ORIGINS: Final[tuple[Origin, ...]] = ("flag", "environment", "default")
 PREFIX: Final = "FACTORYWAGER_"
 
 DEFAULT_SERVICE: Final = "com.factorywager.cli"  # the guide's, for the user's own entries
-FORWARDED: Final = "forwarded"  # the store that `SOCKET` selects
+FORWARDED_STORE: Final = "forwarded"  # the store that `SOCKET` selects
 
 _YES: Final = frozenset({"1", "y", "yes", "true", "on"})
 _NO: Final = frozenset({"0", "n", "no", "false", "off"})
@@ -97,14 +97,18 @@ DEBUG: Final = Setting("debug", "`1`: show a traceback for unexpected errors", "
 
 # State that the shell hook keeps for itself. It is not a setting.
 HOOK_STATE: Final = "FACTORYWAGER_HOOK"
-DELIVERED: Final = "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.delivery_record`
-WATCHED: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
+DELIVERED_VARIABLE: Final = (
+    "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.delivery_record`
+)
+WATCHED_VARIABLE: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
 BROKER: Final = "FACTORYWAGER_BROKER"
 BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see running/agent_variables
-WITHHELD: Final = "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
+WITHHELD_VARIABLE: Final = (
+    "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
+)
 SANDBOX_MARK: Final = "/run/factorywager-sandbox"  # exists in the sandbox; agents would filter out a variable
 
 SETTINGS: Final = (
@@ -159,7 +163,7 @@ class Settings:
             if layer is not None:
                 text = layer.get(setting.variable if origin == "environment" else setting.name)
                 if setting is STORE and origin == "environment" and layer.get(SOCKET.variable) and text != "memory":
-                    return FORWARDED, origin  # a server's profile often selects the vault; tests select memory
+                    return FORWARDED_STORE, origin  # a server's profile often selects the vault; tests select memory
                 if text:
                     return text, origin
         return setting.default, "default"
@@ -174,12 +178,12 @@ class Settings:
         """Return the ``FACTORYWAGER_*`` variables that are not settings, and so are probably misspelled."""
         known = {
             HOOK_STATE,
-            DELIVERED,
+            DELIVERED_VARIABLE,
             POWERSHELL_PID,
             BROKER,
             BROKER_ENV,
-            WITHHELD,
-            WATCHED,
+            WITHHELD_VARIABLE,
+            WATCHED_VARIABLE,
             *(each.variable for each in SETTINGS),
         }
         environment = self._layers.get("environment", {})

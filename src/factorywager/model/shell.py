@@ -57,7 +57,7 @@ def chain_commands(*commands: str, directory: str = "", variables: Mapping[str, 
     return " && ".join(steps)
 
 
-def format_copy(source: str, target: str) -> str:
+def format_file_copy_command(source: str, target: str) -> str:
     """The command that copies a file."""
     if _detect_shell() != "sh":
         return join_arguments(["copy", os.path.normpath(source), os.path.normpath(target)])

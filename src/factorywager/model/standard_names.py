@@ -5,14 +5,14 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import Final
 
-from .ref import entry_name
+from .ref import variable_to_entry_name
 from .settings import DEFAULT_SERVICE
 
 SERVICE: Final = DEFAULT_SERVICE
 
 API_TOKEN: Final = "tier-api-token"  # noqa: S105 - a name, not a token
 JWT_KEY: Final = "jwt-signing-key"
-DATABASE: Final = ("db-host", "db-port", "db-user", "db-password", "db-database")
+DATABASE_ENTRIES: Final = ("db-host", "db-port", "db-user", "db-password", "db-database")
 
 NAME_OF_VARIABLE: Final = MappingProxyType(
     {
@@ -26,8 +26,10 @@ NAME_OF_VARIABLE: Final = MappingProxyType(
     }
 )
 
-MIGRATED_DATABASE: Final = tuple(entry_name(each) for each, name in NAME_OF_VARIABLE.items() if name in DATABASE)
-"""The names that `name_for_variable` gives to `DATABASE` in every other service, in the same order."""
+MIGRATED_DATABASE_ENTRIES: Final = tuple(
+    variable_to_entry_name(each) for each, name in NAME_OF_VARIABLE.items() if name in DATABASE_ENTRIES
+)
+"""The names that `name_for_variable` gives to `DATABASE_ENTRIES` in every other service, in the same order."""
 
 _VARIABLE_OF_NAME = {name: variable for variable, name in NAME_OF_VARIABLE.items()}
 
@@ -35,11 +37,11 @@ _VARIABLE_OF_NAME = {name: variable for variable, name in NAME_OF_VARIABLE.items
 def name_for_variable(service: str, variable: str) -> str:
     """Return the secret's name for an environment variable.
 
-    The default service uses the standard names; everything else follows `entry_name`. `variable_for_name` is the
-    inverse for variables made of capitals, digits and single underscores.
+    The default service uses the standard names; everything else follows `variable_to_entry_name`. `variable_for_name`
+    is the inverse for variables made of capitals, digits and single underscores.
     """
     known = NAME_OF_VARIABLE.get(variable) if service == SERVICE else None
-    return known or entry_name(variable)
+    return known or variable_to_entry_name(variable)
 
 
 def variable_for_name(service: str, name: str) -> str:

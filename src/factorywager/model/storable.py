@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from ..errors import ArgumentValueError
-from .ref import HAS_NUL
+from .ref import NUL_MESSAGE
 from .utf8 import is_utf8
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def require_storable(raw: Secret) -> Secret:
                 hint = f"convert it from UTF-16, for example {how}"
             problem = ArgumentValueError("the value is not valid UTF-8; nothing was stored", hint=hint)
         elif 0 in view:
-            problem = ArgumentValueError(HAS_NUL)
+            problem = ArgumentValueError(NUL_MESSAGE)
     if problem is not None:
         raw.wipe()
         raise problem

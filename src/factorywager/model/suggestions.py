@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-_STROKES = str.maketrans("đħłøı", "dhloi")
+_STROKED_LETTERS = str.maketrans("đħłøı", "dhloi")
 
 
 def fold_text(text: str) -> str:
@@ -13,7 +13,9 @@ def fold_text(text: str) -> str:
         return text.lower()
     from unicodedata import combining, normalize
 
-    return "".join(each for each in normalize("NFKD", text).casefold() if not combining(each)).translate(_STROKES)
+    return "".join(each for each in normalize("NFKD", text).casefold() if not combining(each)).translate(
+        _STROKED_LETTERS
+    )
 
 
 def suggest_name(word: str, candidates: Iterable[str], *, cutoff: float = 0.6) -> str | None:

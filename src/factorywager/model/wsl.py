@@ -25,9 +25,7 @@ def is_wsl() -> bool:
     return bool(os.environ.get("WSL_DISTRO_NAME"))
 
 
-def share_with_windows(
-    environment: Mapping[str, str], names: Iterable[str], paths: Collection[str] = ()
-) -> dict[str, str]:
+def build_wslenv(environment: Mapping[str, str], names: Iterable[str], paths: Collection[str] = ()) -> dict[str, str]:
     """Return the ``WSLENV`` that also passes these variables of an environment; nothing if it need not change.
 
     Args:

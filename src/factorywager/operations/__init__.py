@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..model import Ref
 
 
-_LIBRARY: Final = Unlocker()  # only for its keys and its lock
+_SHARED_UNLOCKER: Final = Unlocker()  # only for its keys and its lock
 
 
 def make_unlocker(*, may_ask: bool) -> Unlocker:
@@ -40,7 +40,7 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
     if not may_ask or is_behind_broker():
         return Unlocker()
     unlocker = Unlocker(_ask_for_key)
-    unlocker.keys, unlocker.prompt_lock, unlocker.may_retry = _LIBRARY.keys, _LIBRARY.prompt_lock, True
+    unlocker.keys, unlocker.prompt_lock, unlocker.may_retry = _SHARED_UNLOCKER.keys, _SHARED_UNLOCKER.prompt_lock, True
     return unlocker
 
 
@@ -147,4 +147,4 @@ class Operations(BaseOperations):
         if self.offline is None:
             return self
         offline = make_offline_middleware(self.offline.seconds, is_enabled=False)
-        return self._copy_with(offline=offline, _links=self._links.replacing(self.offline, offline))
+        return self._copy_with(offline=offline, _middleware=self._middleware.with_replaced(self.offline, offline))

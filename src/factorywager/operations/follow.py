@@ -28,9 +28,9 @@ def read(operations: Operations, reference: Reference) -> Flow[Secret]:
     .. versionadded:: 1.4
     """
     if reference.provider is not None:
-        from ..stores.registry import open_named
+        from ..stores.registry import open_store_by_name
 
-        other = operations.on(open_named(reference.provider))
+        other = operations.on(open_store_by_name(reference.provider))
         try:
             return (yield from _read(other, reference))
         finally:
@@ -95,7 +95,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
                 hint="store the actual value in one of these secrets: " + ", ".join(str(each.ref) for each in seen),
             )
         seen.append(reference)
-        check_reachable(operations, reference.ref.service)
+        reject_reserved_service(operations, reference.ref.service)
         if within is not None and reference.ref.service not in within:
             raise operations.error(
                 AccessDeniedError,
@@ -121,14 +121,14 @@ def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[d
 
             found = {}
             for reference in find_references(text):
-                check_reachable(operations, reference.ref.service)
+                reject_reserved_service(operations, reference.ref.service)
                 value = yield from follow(operations, (yield from read(operations, reference)))
                 found[reference] = operations.text(reference.ref, value)
             resolved[key] = replace_references(text, found)
     return resolved
 
 
-def check_reachable(operations: Operations, service: str) -> None:
+def reject_reserved_service(operations: Operations, service: str) -> None:
     """Reject reserved services: an untrusted file must not be able to reach a vault's key.
 
     Raises:

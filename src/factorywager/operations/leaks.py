@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 from ..errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
 from ..flow import Flow, Work
 from ..model import Info, Ref, Secret
-from ..model.home import default_home
+from ..model.home import default_vault_directory
 from ..model.secret import is_protected
 from ..model.stored_format import StoredFormat
 from ..records.fingerprints import Fingerprints
@@ -38,9 +38,11 @@ if TYPE_CHECKING:
 RECORD_KIND: Final = "leaks"
 FORMAT: Final = StoredFormat("a leak record", 1)
 
-REVOKED: Final = "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
+REVOKED_SERVICE: Final = (
+    "revoked"  # another service of the same vault, with a record for each value, under its fingerprint
+)
 REVOKED_FORMAT: Final = StoredFormat("a revocation record", 1)
-_KEY: Final = Ref(REVOKED, "key")  # of these fingerprints
+_FINGERPRINT_KEY_REF: Final = Ref(REVOKED_SERVICE, "key")  # of these fingerprints
 _CHECKLIST: Final = Ref("incident", "checklist")  # see addons/rotation/checklist.py
 _FIELDS: Final = ("where", "found", "key", "value", "stored", "protection", "set", "revoked")  # of one leak
 _MAX_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
@@ -88,7 +90,7 @@ class LeakRecords(NamedTuple):
 
     def is_revoked(self, value: Secret) -> bool:
         """Whether a value is known to be revoked."""
-        return self.fingerprints is not None and self.fingerprints.of_value(value) in self.revoked
+        return self.fingerprints is not None and self.fingerprints.compute_for_value(value) in self.revoked
 
 
 def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int) -> Flow[None]:
@@ -124,7 +126,7 @@ def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int)
                 "format": FORMAT.number,
                 "where": where,
                 "found": now,
-                "key": fingerprints.key().reveal(),
+                "key": fingerprints.copy_key().reveal(),
                 **_fingerprint_value(fingerprints, value, stored),
                 "set": dates.get(ref),
                 "before": [_strip_history(each) for each in older],
@@ -153,7 +155,7 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
     .. versionadded:: 1.4
     """
     try:
-        default_home()
+        default_vault_directory()
     except UnavailableError:
         return []
     entries = {Ref(info.service, info.name): info.modified for info in infos}
@@ -182,7 +184,7 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
     .. versionadded:: 1.4
     """
     try:
-        default_home()
+        default_vault_directory()
     except UnavailableError:  # without a home there are no records
         return LeakRecords()
 
@@ -206,7 +208,7 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
                 found.append(Leak(ref, each["where"], moment, is_current, date, "revoked" in each, fingerprint))
             for value in current.values():
                 value.wipe()
-        key = yield from vault.get(_KEY, terms)
+        key = yield from vault.get(_FINGERPRINT_KEY_REF, terms)
         revoked = yield from _read_revocations(vault, terms)
         return LeakRecords(found, None if key is None else Fingerprints(key), frozenset(revoked))
 
@@ -229,16 +231,16 @@ def record_revocation(
     def write(vault: VaultStore) -> Flow[None]:
         terms = operations.terms()
         yield from _ensure_vault(vault, terms)
-        key = yield from vault.get(_KEY, terms)
+        key = yield from vault.get(_FINGERPRINT_KEY_REF, terms)
         fingerprints = Fingerprints(key)
         if key is None:
-            yield from vault.set(_KEY, fingerprints.key(), terms, Options())
+            yield from vault.set(_FINGERPRINT_KEY_REF, fingerprints.copy_key(), terms, Options())
         fields = json.dumps({"format": REVOKED_FORMAT.number, "entry": ref, "at": now})
-        names = [fingerprints.of_value(value) for value in values]
-        yield from vault.set_many(REVOKED, {name: Secret(fields) for name in names}, terms, Options())
+        names = [fingerprints.compute_for_value(value) for value in values]
+        yield from vault.set_many(REVOKED_SERVICE, {name: Secret(fields) for name in names}, terms, Options())
         others = yield from _read_revocations(vault, terms)
         revocations = sorted((fields["at"], name) for name, fields in others.items() if Ref(*fields["entry"]) == ref)
-        yield from vault.delete_many(REVOKED, [name for _, name in revocations[:-_MAX_REVOKED]], terms)
+        yield from vault.delete_many(REVOKED_SERVICE, [name for _, name in revocations[:-_MAX_REVOKED]], terms)
 
         def change(fields: dict[str, Any]) -> None:
             fingerprint = _fingerprint(fields)
@@ -272,7 +274,7 @@ def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
         if latest is None:
             return 0
         names = [name for name, at in revocations.items() if at == latest]
-        yield from vault.delete_many(REVOKED, names, terms)
+        yield from vault.delete_many(REVOKED_SERVICE, names, terms)
 
         def change(fields: dict[str, Any]) -> None:
             if fields.get("revoked") == latest:
@@ -292,16 +294,18 @@ def clear_revocation(operations: BaseOperations, ref: Ref) -> Flow[None]:
 
     def write(vault: VaultStore) -> Flow[None]:
         terms = operations.terms()
-        key = yield from vault.get(_KEY, terms)
+        key = yield from vault.get(_FINGERPRINT_KEY_REF, terms)
         value = None if key is None else (yield from operations.get(ref))
         if value is not None:
-            yield from vault.delete_many(REVOKED, [Fingerprints(key).of_value(value)], terms)
+            yield from vault.delete_many(REVOKED_SERVICE, [Fingerprints(key).compute_for_value(value)], terms)
             value.wipe()
 
     return _with_records(operations, write)
 
 
-def move(operations: BaseOperations, ref: Ref, target_operations: BaseOperations, target: Ref) -> Flow[None]:
+def move_leak_records(
+    operations: BaseOperations, ref: Ref, target_operations: BaseOperations, target: Ref
+) -> Flow[None]:
     """Move the records of an entry's leaks to the entry that has its values now.
 
     .. versionadded:: 1.4
@@ -330,7 +334,7 @@ def move(operations: BaseOperations, ref: Ref, target_operations: BaseOperations
     yield from _with_records(operations, lambda vault: vault.delete_many(RECORD_KIND, [_record_ref(ref).name], terms))
 
 
-def forget(operations: BaseOperations, ref: Ref) -> Flow[None]:
+def delete_leak_records(operations: BaseOperations, ref: Ref) -> Flow[None]:
     """Remove the records of an entry."""
 
     def write(vault: VaultStore) -> Flow[None]:
@@ -338,7 +342,7 @@ def forget(operations: BaseOperations, ref: Ref) -> Flow[None]:
         yield from vault.delete_many(RECORD_KIND, [_record_ref(ref).name], terms)
         revoked = yield from _read_revocations(vault, terms)
         names = [name for name, fields in revoked.items() if Ref(*fields["entry"]) == ref]
-        yield from vault.delete_many(REVOKED, names, terms)
+        yield from vault.delete_many(REVOKED_SERVICE, names, terms)
 
     return _with_records(operations, write)
 
@@ -398,8 +402,10 @@ def _read_leak_entries(vault: VaultStore, terms: Terms) -> Flow[list[tuple[Ref, 
 
 def _read_revocations(vault: VaultStore, terms: Terms) -> Flow[dict[str, dict[str, Any]]]:
     """The records of revoked values, by fingerprint."""
-    names = [info.name for info in (yield from vault.list(REVOKED, terms)) if info.name != _KEY.name]
-    records = yield from vault.get_many(REVOKED, names, terms)
+    names = [
+        info.name for info in (yield from vault.list(REVOKED_SERVICE, terms)) if info.name != _FINGERPRINT_KEY_REF.name
+    ]
+    records = yield from vault.get_many(REVOKED_SERVICE, names, terms)
     return {name: _parse_record(record, REVOKED_FORMAT) for name, record in records.items()}
 
 
@@ -441,7 +447,7 @@ def _fingerprint(fields: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _matches(fingerprint: tuple[str, str], value: Secret) -> bool:
-    return Fingerprints(Secret(fingerprint[0])).of_value(value) == fingerprint[1]
+    return Fingerprints(Secret(fingerprint[0])).compute_for_value(value) == fingerprint[1]
 
 
 def _try_decrypt(operations: BaseOperations, ref: Ref, stored: Secret) -> Flow[Secret]:
@@ -453,9 +459,9 @@ def _try_decrypt(operations: BaseOperations, ref: Ref, stored: Secret) -> Flow[S
 
 
 def _fingerprint_value(fingerprints: Fingerprints, value: Secret, stored: Secret) -> dict[str, str | None]:
-    fields: dict[str, str | None] = {"value": fingerprints.of_value(value)}
+    fields: dict[str, str | None] = {"value": fingerprints.compute_for_value(value)}
     if is_protected(stored):
-        fields |= {"stored": fingerprints.of_value(stored), "protection": _find_key_id(stored)}
+        fields |= {"stored": fingerprints.compute_for_value(stored), "protection": _find_key_id(stored)}
     return fields
 
 

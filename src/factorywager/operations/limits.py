@@ -27,7 +27,7 @@ class PlannedEntry(NamedTuple):
     value: Secret
 
 
-def require_fit(
+def require_within_limits(
     operations: Operations,
     entries: Iterable[PlannedEntry],
     advise: Callable[[list[str], str | None], str] | None = None,

@@ -9,10 +9,10 @@ from ..errors import AmbiguousError
 from ..flow import Flow
 from ..middleware import verbs
 from ..model import Ref, Secret
-from ..model.credential_request import HELPER_TOOLS, CredentialRequest, entry_name, parse_entry_name
+from ..model.credential_request import HELPER_TOOLS, CredentialRequest, format_credential_name, parse_credential_name
 from ..model.named_tuple import NamedTuple
 from ..model.operation import Verb
-from ..model.ref import HELPERS
+from ..model.ref import HELPERS_SERVICE
 from . import Operations
 
 if TYPE_CHECKING:
@@ -34,12 +34,14 @@ def read_password(operations: Operations, name: str) -> Flow[Secret | None]:
     ``None`` if there is no such entry, or no such tool.
     """
     tool = name.partition(":")[0]
-    read = parse_entry_name(tool, name) if tool in HELPER_TOOLS else None
+    read = parse_credential_name(tool, name) if tool in HELPER_TOOLS else None
     if read is None:
         return None
     place, user = read
-    entries = yield from find_candidates(operations, HELPERS, CredentialRequest(tool, "get", (place,), user or None))
-    found = yield from read_first(operations, HELPERS, entries)
+    entries = yield from find_candidates(
+        operations, HELPERS_SERVICE, CredentialRequest(tool, "get", (place,), user or None)
+    )
+    found = yield from read_first(operations, HELPERS_SERVICE, entries)
     if found is None:
         return None
     _, value = found
@@ -60,7 +62,9 @@ def find_candidates(operations: Operations, service: str, request: CredentialReq
     if request.user is not None and not request.single_user and not request.is_user_secret:
         users = dict.fromkeys((request.user, ""))
         return [
-            ToolEntry(entry_name(request.tool, place, user), place, user) for place in request.places for user in users
+            ToolEntry(format_credential_name(request.tool, place, user), place, user)
+            for place in request.places
+            for user in users
         ]
     entries = yield from _find_entries(operations, service, request.tool, lambda place: place in request.places)
     if request.is_user_secret:
@@ -92,7 +96,7 @@ def _find_entries(
     """Return a tool's entries for the accepted places, ranked."""
 
     def accepts(name: str) -> bool:
-        read = parse_entry_name(tool, name)
+        read = parse_credential_name(tool, name)
         return read is not None and accepts_place(read[0])
 
     def list_matching(store: Store, terms: Terms) -> Flow[list[Info]]:
@@ -111,7 +115,7 @@ def rank_entries(tool: str, infos: list[Info]) -> list[ToolEntry]:
     infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
     entries = []
     for info in infos:
-        read = parse_entry_name(tool, info.name)
+        read = parse_credential_name(tool, info.name)
         if read is not None:
             entries.append(ToolEntry(info.name, *read))
     entries.sort(key=lambda entry: entry.user != "")
@@ -159,14 +163,16 @@ def find_login(operations: Operations, name: str) -> Flow[Ref | None]:
         AmbiguousError: the name has no user, and several users have credentials for that place.
     """
     tool = name.partition(":")[0]
-    wanted = parse_entry_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
+    wanted = parse_credential_name(tool, name) if tool in (*HELPER_TOOLS, "npm") else None
     if wanted is None:
         return None
     place, user = wanted
-    stored = {info.name: parse_entry_name(tool, info.name) for info in (yield from operations.list(HELPERS))}
+    stored = {
+        info.name: parse_credential_name(tool, info.name) for info in (yield from operations.list(HELPERS_SERVICE))
+    }
     matches = [each for each, at in stored.items() if at is not None and at[0] == place and user in ("", at[1])]
     if name in stored or not matches:
-        return Ref(HELPERS, name) if name in stored or tool != "npm" else None
+        return Ref(HELPERS_SERVICE, name) if name in stored or tool != "npm" else None
     if len(matches) > 1:
         raise AmbiguousError(f"{name} matches {len(matches)} secrets", hint=f"specify one of: {', '.join(matches)}")
-    return Ref(HELPERS, matches[0])
+    return Ref(HELPERS_SERVICE, matches[0])

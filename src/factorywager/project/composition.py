@@ -32,7 +32,7 @@ class ValueComposer:
         self._validate = checked
         self._report_missing = missing
 
-    def complete(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
+    def compose_all(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
         """Compose each value after its inputs.  Manifest validation has already rejected cycles."""
         templates = {
             name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes

@@ -41,7 +41,10 @@ def list_deliverable(
     return [
         name
         for name, declaration in declared.items()
-        if declaration.reaches(level) and name in admitted and (not only or name in only) and name not in excluded
+        if declaration.allows_delivery(level)
+        and name in admitted
+        and (not only or name in only)
+        and name not in excluded
     ]
 
 

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final
 from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
-from ..model.settings import DELIVERED, STORE, is_behind_broker
-from ..system.files.private import make_directory, read_private
+from ..model.settings import DELIVERED_VARIABLE, STORE, is_behind_broker
+from ..system.files.private import make_private_directory, read_private
 
 if TYPE_CHECKING:
     from ..model.settings import Settings
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV")
 
 # The kinds of variables: declared by a project, one of its settings, or given by a reference or in an env file.
-DECLARED, SETTING, GIVEN = "d", "s", "g"
+KIND_DECLARED, KIND_SETTING, KIND_EXPLICIT = "d", "s", "g"
 
 VariableOrigin = tuple[str, str, str, int]
 """A variable's kind, its project's service, the result of `describe_choice`, and the time in ms (0 for now)."""
@@ -51,7 +51,7 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
         return None
     from ..system.files.writing import create_atomically
 
-    make_directory(os.path.dirname(path))
+    make_private_directory(os.path.dirname(path))
     create_atomically(path, os.urandom(_KEY_SIZE))  # another process may be first
     return read_key(directory, create=False)
 
@@ -65,7 +65,7 @@ def find_key(*, create: bool = False) -> bytes | None:
     for directory in filter(None, (state_directory(), fallback)):
         try:
             if create and directory == fallback:
-                make_directory(directory)  # which rejects one that another user has planted
+                make_private_directory(directory)  # which rejects one that another user has planted
             if (key := read_key(directory, create=create)) is not None:
                 return key
         except FactoryWagerError:
@@ -80,7 +80,9 @@ def describe_choice(manifest: Manifest, settings: Settings, modes: Collection[st
     return ",".join([*profiles, f"store={store}"] if origin == "flag" else profiles)
 
 
-def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, VariableOrigin]) -> dict[bytes, bytes]:
+def encode_delivery_record(
+    variables: Mapping[bytes, bytes], origins: Mapping[bytes, VariableOrigin]
+) -> dict[bytes, bytes]:
     """Return the variable that records these; nothing behind the broker, where only the environment has values."""
     key = find_key(create=True) if origins and not is_behind_broker() else None
     if key is None:
@@ -93,12 +95,12 @@ def write_record(variables: Mapping[bytes, bytes], origins: Mapping[bytes, Varia
         f"{kind}.{os.fsencode(service).hex()}.{os.fsencode(choice).hex()}.{timestamp or now}.{''.join(hashes)}"
         for (kind, service, choice, timestamp), hashes in groups.items()
     ]
-    return {DELIVERED.encode(): ":".join([_VERSION, *fields]).encode()[:_MAX_LENGTH]}
+    return {DELIVERED_VARIABLE.encode(): ":".join([_VERSION, *fields]).encode()[:_MAX_LENGTH]}
 
 
-def read_record(environment: Mapping[str, str]) -> dict[str, VariableOrigin]:
+def read_delivery_record(environment: Mapping[str, str]) -> dict[str, VariableOrigin]:
     """Return the variables that still have the value that was recorded."""
-    version, *groups = environment.get(DELIVERED, "").split(":")
+    version, *groups = environment.get(DELIVERED_VARIABLE, "").split(":")
     if version != _VERSION or (key := find_key()) is None:
         return {}
     known: dict[str, VariableOrigin] = {}

@@ -37,8 +37,8 @@ def find_entry_info(
         listed: the services that were listed before; this adds to them.
     """
     declaration = outcome.declaration
-    destination = sources.destination(declaration)
-    if destination is not None and outcome.source == destination.place(declaration):
+    destination = sources.find_writable_store(declaration)
+    if destination is not None and outcome.source == destination.describe_location(declaration):
         for ref in destination.list_refs(declaration):
             if (destination.name, ref.service) not in listed:
                 listed[destination.name, ref.service] = yield from _list_entries(destination, ref.service)

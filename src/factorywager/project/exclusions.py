@@ -21,7 +21,7 @@ GITIGNORE: Final = ".gitignore"
 # 400 rules in 7 KB.
 MAX_IGNORE_FILE_SIZE: Final = 1 << 16  # bytes of a rules file
 _MAX_RULES: Final = 2000  # rules of a directory and those above it
-TOO_LONG: Final = f"ignore file not applied: larger than {MAX_IGNORE_FILE_SIZE:,} bytes"
+IGNORE_FILE_TOO_LARGE: Final = f"ignore file not applied: larger than {MAX_IGNORE_FILE_SIZE:,} bytes"
 
 
 class ExclusionReport(Protocol):
@@ -78,7 +78,7 @@ class ExclusionRules:
     def add_rules(self, directory: str, path: str, text: bytes) -> None:
         """Take in a rules file, unless it is too long; ``path`` is what a report calls it."""
         if len(text) > MAX_IGNORE_FILE_SIZE:
-            self._findings.skip(path, TOO_LONG)
+            self._findings.skip(path, IGNORE_FILE_TOO_LARGE)
             return
         rules = gitignore.IgnoreRules(text)
         directory = _to_posix(directory).rstrip("/")

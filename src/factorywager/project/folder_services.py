@@ -64,11 +64,11 @@ def find_folder_service(folder: str, *, above: bool = True) -> str | None:
     """
     if not (root := _find_records_root()) or not os.path.isdir(root):
         return None
-    from ..system.files.reading import read_owned
+    from ..system.files.reading import read_trusted_file
     from ..system.repositories import list_search_path
 
     for each in list_search_path(folder) if above else [folder]:
-        raw = read_owned(_locate_record(root, each), _MAX_BYTES)
+        raw = read_trusted_file(_locate_record(root, each), _MAX_BYTES)
         if raw is not None:
             with suppress(ArgumentTypeError, ArgumentValueError):
                 return validate_name(_decode_record(raw))
@@ -77,24 +77,24 @@ def find_folder_service(folder: str, *, above: bool = True) -> str | None:
 
 def plan_service_record(folder: str, service: str) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
-    from ..system.files.reading import read_owned
+    from ..system.files.reading import read_trusted_file
     from .manifest_file import ManifestChange
 
     if (root := _find_records_root()) is None or find_folder_service(folder, above=False) == service:
         return None
     path = _locate_record(root, folder)
     return ManifestChange(
-        path, read_owned(path, _MAX_BYTES), 2 * _encode_record(str(FORMAT.number), service), private=True
+        path, read_trusted_file(path, _MAX_BYTES), 2 * _encode_record(str(FORMAT.number), service), private=True
     )
 
 
 def list_damaged_records() -> list[str]:
     """The paths of records that cannot be read."""
-    from ..system.files.reading import read_owned
+    from ..system.files.reading import read_trusted_file
 
     root = _find_records_root()
     paths = [os.path.join(folder, _RECORD_FILE) for folder, _, names in os.walk(root or "") if _RECORD_FILE in names]
-    return [path for path in sorted(paths) if not _decode_record(read_owned(path, _MAX_BYTES) or b"")]
+    return [path for path in sorted(paths) if not _decode_record(read_trusted_file(path, _MAX_BYTES) or b"")]
 
 
 def _encode_record(number: str, service: str) -> bytes:

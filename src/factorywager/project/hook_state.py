@@ -17,7 +17,7 @@ from ..model.digests import blake2b
 from ..model.home import state_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
-from ..system.files.private import make_directory
+from ..system.files.private import make_private_directory
 from ..system.files.store_changes import changes_path
 from ..system.files.writing import write_atomically
 from .delivery_record import read_key
@@ -51,7 +51,7 @@ def write_shell_stamp(shell: int, environment: Mapping[str, str] = os.environ) -
     if state is None:
         raise UnavailableError("cannot store the shell hook's timestamp: no home directory found")
     path = os.path.join(state, "hook", f"stamp-{shell}")
-    make_directory(os.path.dirname(path))
+    make_private_directory(os.path.dirname(path))
     try:
         os.utime(path)  # writing it again would wait for the disk twice at every prompt
     except OSError:
@@ -70,7 +70,7 @@ def ensure_changes_file(environment: Mapping[str, str] = os.environ) -> str:
     if path is None:
         raise UnavailableError("cannot store the shell hook's state: no home directory found")
     if not os.path.exists(path):
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
         write_atomically(path, b"", 0o600)
     return path
 

@@ -13,18 +13,18 @@ from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
 from ..model.settings import HOOK_STATE, Settings
-from ..model.wsl import share_with_windows
+from ..model.wsl import build_wslenv
 from ..system.files.reading import read_regular_file
 from .delivery_record import (
-    DECLARED,
     EXTENDED_VARIABLES,
-    GIVEN,
-    SETTING,
+    KIND_DECLARED,
+    KIND_EXPLICIT,
+    KIND_SETTING,
     VariableOrigin,
     describe_choice,
+    encode_delivery_record,
     find_key,
-    read_record,
-    write_record,
+    read_delivery_record,
 )
 from .outcome import ValueOutcome, ValueStatus, wipe_outcomes
 
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 OUTER_RUN: Final = "an outer `fw run`"
 
-_HOOK_ORIGIN: Final[VariableOrigin] = (DECLARED, "", "", 1)  # it never loads a value that cannot be read again
+_HOOK_ORIGIN: Final[VariableOrigin] = (KIND_DECLARED, "", "", 1)  # it never loads a value that cannot be read again
 _PER_RUN_KINDS: Final = frozenset({"prompt", "lease"})
 _MAX_FILE_BYTES: Final = 1 << 24  # bytes of a value that is passed as a file
 
@@ -56,7 +56,7 @@ class InheritedEnvironment:
     """An environment, split into the caller's own variables and those that `fw` has set.
 
     Attributes:
-        own: the caller's own variables.
+        caller_variables: the caller's own variables.
         origins: the origin of each variable that `fw` has set.
         replaceable: the variables set by `fw` that do not count as the caller's own.
         reusable: the replaceable variables that this project may reuse if it cannot read the value again.
@@ -66,20 +66,20 @@ class InheritedEnvironment:
         self, environment: Mapping[str, str], project: Project | None = None, settings: Settings | None = None
     ) -> None:
         self._environment = environment
-        self.own: MutableMapping[str, str] = (_WindowsVariables if os.name == "nt" else dict)(environment)
+        self.caller_variables: MutableMapping[str, str] = (_WindowsVariables if os.name == "nt" else dict)(environment)
         self.replaceable = self._undo_hook(project) if HOOK_STATE in environment else set()
         self.origins = dict.fromkeys(self.replaceable, _HOOK_ORIGIN)
         self.reusable: dict[str, VariableOrigin] = {}
         settings = settings or Settings.current()
         current = "" if project is None else describe_choice(project.manifest, settings)
-        for name, origin in read_record(self.own).items():
+        for name, origin in read_delivery_record(self.caller_variables).items():
             kind, service, choice, _ = self.origins.setdefault(name, origin)
             is_related = project is not None and _is_related(project, name, service)
-            if is_related and (kind == GIVEN or (choice and not (current or settings.profiles))):
+            if is_related and (kind == KIND_EXPLICIT or (choice and not (current or settings.profiles))):
                 continue
-            del self.own[name]
+            del self.caller_variables[name]
             self.replaceable.add(name)
-            if (is_related and choice == current) or (kind == GIVEN and not service):
+            if (is_related and choice == current) or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
@@ -104,7 +104,9 @@ class InheritedEnvironment:
             quiet: a resolver that never prompts.
         """
         declared = quiet.manifest.declarations
-        origins = {name: origin for name in names if (origin := self.reusable.get(_name_variable(declared[name])))}
+        origins = {
+            name: origin for name in names if (origin := self.reusable.get(_get_delivered_variable(declared[name])))
+        }
         if not origins:
             return {}
         found = yield from quiet.resolve_all(list(origins), callers_first=callers_first, files_first=True)
@@ -122,10 +124,10 @@ class InheritedEnvironment:
         return {name: each for name, each in found.items() if each.value is not None}
 
     def _undo_hook(self, project: Project | None) -> set[str]:
-        """Restore `own` to what it was before the shell hook ran, and return the variables that it had loaded."""
+        """Undo the shell hook's changes to `caller_variables`, and return the variables that it had loaded."""
         from .hook_state import HookState
 
-        state, key = HookState.read(self.own[HOOK_STATE]), find_key()
+        state, key = HookState.read(self.caller_variables[HOOK_STATE]), find_key()
         if key is None:
             return set()
         former = state.decrypt_former_values(key)
@@ -133,16 +135,18 @@ class InheritedEnvironment:
             name.upper() if os.name == "nt" else name: name for name in state.list_still_set(self._environment, key)
         }
         changed = {
-            name for name in loaded if name not in EXTENDED_VARIABLES and former.get(loaded[name]) != self.own.get(name)
+            name
+            for name in loaded
+            if name not in EXTENDED_VARIABLES and former.get(loaded[name]) != self.caller_variables.get(name)
         }
         for name in changed:
-            self.own.pop(name, None)
+            self.caller_variables.pop(name, None)
             if loaded[name] in former and (project is None or project.root != state.root):  # in it, the hook's wins
-                self.own[name] = former[loaded[name]]
+                self.caller_variables[name] = former[loaded[name]]
         return changed
 
 
-def record_values(
+def build_record_variables(
     values: Mapping[str, str],
     resolver: Resolver | None,
     settings: Collection[str] = (),
@@ -160,9 +164,9 @@ def record_values(
     service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
     origins = {name: each for name, each in before.origins.items() if name in os.environ}
     for name, value in values.items():
-        if before.own.get(name) != value and name not in EXTENDED_VARIABLES:
+        if before.caller_variables.get(name) != value and name not in EXTENDED_VARIABLES:
             origins[name] = (
-                SETTING if name in settings else DECLARED if service else GIVEN,
+                KIND_SETTING if name in settings else KIND_DECLARED if service else KIND_EXPLICIT,
                 service,
                 choice,
                 timestamp,
@@ -170,21 +174,21 @@ def record_values(
     variables = {
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
     }
-    record = write_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
-    shared = share_with_windows({**os.environ, **values}, values)
+    record = encode_delivery_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
+    shared = build_wslenv({**os.environ, **values}, values)
     return {name.decode(): text.decode() for name, text in record.items()} | shared
 
 
 def read_inherited(declaration: Declaration, environment: Mapping[str, str]) -> ValueOutcome | None:
     """Return the value that `fw run` has passed for a declaration, in its variable or in a file."""
-    text = environment.get(_name_variable(declaration))
+    text = environment.get(_get_delivered_variable(declaration))
     if text is None or (declaration.file is not None and not os.path.exists(text)):
         return None
     value = os.fsencode(text) if declaration.file is None else read_regular_file(text, _MAX_FILE_BYTES)
     return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(value), "the environment")
 
 
-def _name_variable(declaration: Declaration) -> str:
+def _get_delivered_variable(declaration: Declaration) -> str:
     name = declaration.variable if declaration.file is None else declaration.file.variable
     return name.upper() if os.name == "nt" else name
 
@@ -202,11 +206,11 @@ def _may_reuse(resolver: Resolver, outcome: ValueOutcome, origin: VariableOrigin
         is_own_entry = (outcome.error.service or "").startswith(manifest.service)
         return service == manifest.service or (bool(service) and not is_own_entry)
     kinds = [manifest.sources[item.source]["kind"] for item in outcome.declaration.chain]
-    if outcome.name not in resolver.dotenv.by_name and not (
+    if outcome.name not in resolver.dotenv.layout_by_variable and not (
         "env" in kinds and _PER_RUN_KINDS.isdisjoint(kinds[: kinds.index("env")])
     ):
         return False  # the manifest does not take it from the environment
     if outcome.status in (ValueStatus.RESOLVED, ValueStatus.INVALID):
         return False
     is_unreadable = outcome.status in (ValueStatus.FAILED, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE)
-    return is_unreadable or kind == GIVEN or not _PER_RUN_KINDS.isdisjoint(kinds)
+    return is_unreadable or kind == KIND_EXPLICIT or not _PER_RUN_KINDS.isdisjoint(kinds)

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, cast
 from ..errors import CanceledError, FactoryWagerError
 from ..flow import Deadline, Flow
 from ..model import Info, Ref, Secret
-from ..model.settings import FORWARDED, Settings
-from .dotenv.lines import name_shadowed_entry
+from ..model.settings import FORWARDED_STORE, Settings
+from .dotenv.lines import get_shadowed_entry_name
 from .dotenv.values import is_sample
 from .manifest.compiled import READ_ONLY_KINDS, Declaration
 from .outcome import wipe_outcomes
@@ -125,7 +125,7 @@ class Inventory:
             for profile in resolver.project.profiles:
                 try:
                     if profile not in resolver.manifest.profiles:
-                        self.resolvers.append(resolver.open_other(resolver.project.directory, profile))
+                        self.resolvers.append(resolver.open_directory(resolver.project.directory, profile))
                 except FactoryWagerError as error:
                     self._add(
                         [ValueLocation(Declaration("*", {}), "manifest", f"the profile {profile}", first, error=error)]
@@ -148,7 +148,7 @@ class Inventory:
         ]
         found = {each.variable: list(_find_caller_value(resolver, each)) if callers_first else [] for each in wanted}
         to_query = [resolver.dotenv.skip_stale(each) for each in wanted]
-        if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED:
+        if (yield from resolver.operations.serving(resolver.operations.terms())).name == FORWARDED_STORE:
             to_query = yield from _find_forwarded(resolver, to_query, found)
             to_query = to_query if is_selected else []  # the rest stays on the forwarding machine
         by_source: dict[tuple[str, str], list[ValueLocation]] = {}
@@ -174,7 +174,7 @@ class Inventory:
         kind = cast("PlaceKind", declared_kind if declared_kind in READ_ONLY_KINDS else "store")
 
         def describe(each: Declaration, error: FactoryWagerError | None = None) -> ValueLocation:
-            place = ValueLocation(each, kind, source.place(each), resolver, source)
+            place = ValueLocation(each, kind, source.describe_location(each), resolver, source)
             return place._replace(is_protected=True) if error and error.is_protected else place._replace(error=error)
 
         if kind in _RUN_ONLY_KINDS:
@@ -207,7 +207,7 @@ class Inventory:
         candidates = [(each, ref) for each in wanted for ref in source.list_refs(each)]
         if resolver.manifest.dotenvs:
             shadowed = ((each, ref) for each in wanted for ref in source.list_usual_refs(each))
-            candidates += [(each, Ref(ref.service, name_shadowed_entry(ref.name))) for each, ref in shadowed]
+            candidates += [(each, Ref(ref.service, get_shadowed_entry_name(ref.name))) for each, ref in shadowed]
         by_service: dict[str, dict[str, None]] = {}
         for _, ref in candidates:
             by_service.setdefault(ref.service, {})[ref.name] = None
@@ -298,10 +298,10 @@ def _find_forwarded(
 def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[ValueLocation]:
     """Yield the dotenv files that have a value of their own for a variable."""
     name = declaration.variable
-    if (layout := resolver.dotenv.by_name.get(name)) is not None:
+    if (layout := resolver.dotenv.layout_by_variable.get(name)) is not None:
         primary = layout.find_primary_file(name)
         for file in filter(None, (primary, *layout.find_other_files(name, primary))):
-            if not file.lines[name].is_moved and not is_sample(layout, file.lines[name]):
+            if not file.lines[name].refers_to_store and not is_sample(layout, file.lines[name]):
                 yield ValueLocation(declaration, "dotenv", file.path, resolver)
 
 
@@ -310,7 +310,7 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
     if not places:
         return None
     declaration = places[0].declaration
-    layout = resolver.dotenv.by_name.get(declaration.variable)
+    layout = resolver.dotenv.layout_by_variable.get(declaration.variable)
     primary = None if layout is None else layout.find_primary_file(declaration.variable)
     line = next((each for each in places if primary is not None and each.description == primary.path), None)
     optional = {item.source for item in declaration.chain if item.continues_on_failure}
@@ -320,7 +320,7 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
         if each.kind != "dotenv" and not (each.ref and _is_shadowed(each.ref.name))
         if not (each.error and each.source and each.source.name in optional)
     ]
-    is_decided = resolver.dotenv.find_overriding_file(declaration.variable) or resolver.dotenv.find_disabled(
+    is_decided = resolver.dotenv.find_overriding_file(declaration.variable) or resolver.dotenv.find_disabling_file(
         declaration.variable
     )
     if not usable or (is_decided and resolver.dotenv.read_caller_value(declaration.variable) is None):
@@ -340,4 +340,4 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
 
 
 def _is_shadowed(entry: str) -> bool:
-    return entry.endswith(name_shadowed_entry(""))
+    return entry.endswith(get_shadowed_entry_name(""))

@@ -15,8 +15,8 @@ from typing import Final, Literal, TypeAlias
 
 from ..errors import StoreError
 from ..model import Ref
-from ..model.home import records_home
-from ..system.files.private import create_private, discard, make_directory
+from ..model.home import records_directory
+from ..system.files.private import create_private, make_private_directory, try_remove
 
 ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
 
@@ -50,8 +50,8 @@ def mark_written(store: str, entries: Iterable[Ref]) -> None:
 
 def forget_copy(store: str, own: Ref) -> None:
     """Remove the record of an entry."""
-    discard(path := _locate_record(store, own))
-    discard(path + _WRITTEN_SUFFIX)
+    try_remove(path := _locate_record(store, own))
+    try_remove(path + _WRITTEN_SUFFIX)
 
 
 def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> ChangedSide:
@@ -84,10 +84,10 @@ def _write_record(store: str, own: Ref, modified: float, team_modified: float, s
     with suppress(StoreError, OSError):
         path = _locate_record(store, own)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
-            make_directory(directory)
+            make_private_directory(directory)
         forget_copy(store, own)
         create_private(path + suffix, f"{modified!r} {team_modified!r}".encode())
 
 
 def _locate_record(store: str, own: Ref) -> str:
-    return records_home("team-copies", blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest())
+    return records_directory("team-copies", blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest())

@@ -13,14 +13,14 @@ from typing import Final
 from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
 from ..flow import Flow
 from ..model import Ref
-from ..model.ref import entry_name
+from ..model.ref import variable_to_entry_name
 from ..model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
 from ..operations import Operations
 
 _ALTERNATE_NAMES: Final = {
     one: other
     for variable, legacy in NAME_OF_VARIABLE.items()
-    for one, other in ((legacy, entry_name(variable)), (entry_name(variable), legacy))
+    for one, other in ((legacy, variable_to_entry_name(variable)), (variable_to_entry_name(variable), legacy))
 }
 _SWAP_DASHES: Final = str.maketrans("-_", "_-")
 
@@ -65,8 +65,8 @@ def prefers_variable_names(operations: Operations, service: str) -> Flow[bool]:
     return (yield from prefers_variables((yield from operations.serving(terms)), terms, service))
 
 
-def select_own_spellings(operations: Operations, service: str, variables: Collection[str]) -> Flow[set[str]]:
-    """The variables whose values go under their own names in a remote store, not under `entry_name`'s."""
+def select_stored_verbatim(operations: Operations, service: str, variables: Collection[str]) -> Flow[set[str]]:
+    """The variables whose values go under their own names in a remote store, not under `variable_to_entry_name`'s."""
     if not variables or not hasattr((yield from operations.serving(operations.terms())), "where"):
         return set()
     try:
@@ -74,7 +74,7 @@ def select_own_spellings(operations: Operations, service: str, variables: Collec
     except (ArgumentValueError, AccessDeniedError):
         return set()
     prefers = yield from prefers_variable_names(operations, service)
-    return {each for each in variables if entry_name(each) not in names and (prefers or each in names)}
+    return {each for each in variables if variable_to_entry_name(each) not in names and (prefers or each in names)}
 
 
 def find_legacy_names(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:

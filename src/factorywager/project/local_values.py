@@ -66,15 +66,17 @@ def read_local_values(resolver: Resolver, names: Sequence[str], key: Fingerprint
     does not help anybody to guess it.
     """
     outcomes = yield from resolver.resolve_all(names, unlock=False, files_first=True)
-    fingerprints = {name: key.of_value(each.value) for name, each in outcomes.items() if each.value is not None}
+    fingerprints = {
+        name: key.compute_for_value(each.value) for name, each in outcomes.items() if each.value is not None
+    }
     if locked := [name for name, each in outcomes.items() if each.is_protected]:
-        with closing(resolver.open_with(_CiphertextResolver, resolver.operations.stored())) as other:
+        with closing(resolver.with_operations(_CiphertextResolver, resolver.operations.stored())) as other:
             stored = yield from other.resolve_all(locked, unlock=False, files_first=True)
         for name, each in stored.items():
             if each.value is None:
                 outcomes[name] = each
             else:
-                fingerprints[name] = _ENCRYPTED + key.of_value(each.value)
+                fingerprints[name] = _ENCRYPTED + key.compute_for_value(each.value)
         wipe_outcomes(stored)
     origins = yield from _find_origins(resolver, outcomes)
     return {
@@ -97,7 +99,7 @@ def _find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> F
             shared = {(place.variable, place.description) for place in inventory.places}
 
     def classify(name: str) -> ValueOrigin:
-        if resolver.dotenv.find_overriding_file(name) or resolver.dotenv.find_disabled(name):
+        if resolver.dotenv.find_overriding_file(name) or resolver.dotenv.find_disabling_file(name):
             return "dotenv"
         place = used.get(name)
         if place is None:
@@ -128,8 +130,8 @@ def _list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
     while pending:
         inputs = set(resolver.list_inputs(pending))
         found |= inputs
-        pending = {part for each in inputs for part in dotenv.parts.get(each, ())}
-        for each in inputs & dotenv.by_name.keys():
-            pending.update(collect_dependencies(dotenv.by_name[each], [each]))
+        pending = {part for each in inputs for part in dotenv.template_inputs.get(each, ())}
+        for each in inputs & dotenv.layout_by_variable.keys():
+            pending.update(collect_dependencies(dotenv.layout_by_variable[each], [each]))
         pending = {each for each in pending - found if each in declared and declared[each].compose is None}
     return [each for each in found if declared[each].secret]

@@ -12,7 +12,7 @@ from ..errors import ArgumentValueError, NotFoundError
 MANIFEST_NAME: Final = "factorywager.toml"
 LOCAL_MANIFEST_NAME: Final = "factorywager.local.toml"
 PYPROJECT: Final = "pyproject.toml"
-USUAL_DOTENV: Final = (".env", ".env.local")
+COMMON_DOTENV_NAMES: Final = (".env", ".env.local")
 _TABLE: Final = b"tool.factorywager"
 _MAX_BYTES: Final = 1 << 20  # bytes of a file in which a mark is looked for
 _DOTENV_NAMES: Final = (".env", ".dev.vars")  # parts of names; `file_names` is too slow to import for `get`
@@ -43,7 +43,7 @@ def get_current_directory() -> str:
         return ""
 
 
-def enter_stored_spelling() -> None:
+def normalize_cwd_case() -> None:
     """Match the current directory's case to the disk's. In WSL, ``cd shop`` enters ``Shop`` but keeps what was typed.
 
     Projects are allowed and imports recorded by their paths, so the same folder must always have the same one.
@@ -88,7 +88,7 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     if not folders or (top := find_worktree_root(folders[0])) is None:
         return None
     paths = _list_dotenv_files(folders, parents)
-    if not any(os.path.basename(path) in USUAL_DOTENV for path in paths):
+    if not any(os.path.basename(path) in COMMON_DOTENV_NAMES for path in paths):
         try:
             main_worktree, name = os.path.split(resolve_git_file(os.path.join(top, ".git")) or "")
         except OSError:  # it is a directory
@@ -103,7 +103,11 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
 def _list_dotenv_files(folders: list[str], parents: list[str]) -> list[str]:
     below = [path for folder in parents for path in _list_paths(folder)]
     below += [app for path in below if os.path.basename(path) in _WORKSPACES for app in _list_paths(path)]
-    paths = [f"{folder}{os.sep}{name}" for folder in (*folders, *filter(os.path.isdir, below)) for name in USUAL_DOTENV]
+    paths = [
+        f"{folder}{os.sep}{name}"
+        for folder in (*folders, *filter(os.path.isdir, below))
+        for name in COMMON_DOTENV_NAMES
+    ]
     for folder in folders:
         paths += [path for path in _list_paths(folder) if any(part in path[len(folder) :] for part in _DOTENV_NAMES)]
     return list(filter(os.path.isfile, dict.fromkeys(paths)))

@@ -12,7 +12,7 @@ from ..formats.toml_writing import format_toml_value
 from ..model.named_tuple import NamedTuple
 from ..system.files.descriptor import FileErrors
 from ..system.files.exchange import FileDraft, read_if_exists
-from ..system.files.private import check_can_make_directory, make_directory, remove
+from ..system.files.private import check_can_make_directory, make_private_directory, remove
 from ..system.files.reading import FileKind
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
@@ -61,7 +61,7 @@ class ManifestChange(NamedTuple):
             self._check_writable()
         elif self.private:
             with suppress(FactoryWagerError):
-                make_directory(os.path.dirname(self.path))
+                make_private_directory(os.path.dirname(self.path))
                 self._write()
         else:
             self._write()
@@ -102,7 +102,7 @@ class ManifestChange(NamedTuple):
         draft.remove()  # of a killed process
         if self.before is None:
             draft.write(self.after, 0o600 if self.private else _MODE)
-            draft.place()
+            draft.move_into_place()
         else:
             draft.write(self.after)
             draft.swap(self.before)

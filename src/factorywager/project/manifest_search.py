@@ -18,9 +18,16 @@ from ..errors import ConflictError, NotFoundError
 from ..model.home import config_directory
 from ..model.named_tuple import NamedTuple
 from ..system.files.descriptor import FileErrors
-from ..system.files.reading import read_owned
+from ..system.files.reading import read_trusted_file
 from ..system.repositories import find_worktree_root, list_search_path
-from .location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, USUAL_DOTENV, find_imported_file, is_manifest
+from .location import (
+    COMMON_DOTENV_NAMES,
+    LOCAL_MANIFEST_NAME,
+    MANIFEST_NAME,
+    PYPROJECT,
+    find_imported_file,
+    is_manifest,
+)
 from .manifest.merging import LayerRole, ManifestLayer
 from .manifest.problem import FilePosition, ManifestProblem
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
@@ -30,7 +37,7 @@ if TYPE_CHECKING:
 
 _TABLE: Final = ("tool", "factorywager")
 
-_FAILURES: Final = FileErrors(hints={})
+_FILE_ERRORS: Final = FileErrors(hints={})
 
 
 class FoundManifests(NamedTuple):
@@ -62,7 +69,7 @@ class ManifestSearch:
 
     Raises:
         NotFoundError: no directory from ``start`` up to the root has a manifest.
-        AccessDeniedError: another user may have planted a file; see `read_owned`.
+        AccessDeniedError: another user may have planted a file; see `read_trusted_file`.
         ConflictError: one directory has both kinds of manifest.
     """
 
@@ -136,7 +143,7 @@ class ManifestSearch:
         folders = list_search_path(self._start)
         if self._checked_out:
             folders = folders[: folders.index(self._checked_out[-1])]
-        self.depends_on = [os.path.join(folder, name) for folder in folders for name in USUAL_DOTENV]
+        self.depends_on = [os.path.join(folder, name) for folder in folders for name in COMMON_DOTENV_NAMES]
         imported = find_imported_file(folders, parents=[] if self._checked_out else folders)
         if imported is None or self.problems:
             return False
@@ -211,7 +218,9 @@ class ManifestSearch:
     def _read(self, path: str, *, in_checkout: bool = True) -> ManifestTree | None:
         if path not in self._trees:
             self.checked_paths.append(path)
-            raw = read_owned(path, MAX_MANIFEST_BYTES + 1, _FAILURES, found_from=self._start if in_checkout else None)
+            raw = read_trusted_file(
+                path, MAX_MANIFEST_BYTES + 1, _FILE_ERRORS, found_from=self._start if in_checkout else None
+            )
             display_name = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
                 committed = None if os.path.basename(path) == LOCAL_MANIFEST_NAME else self.branch.read(path)

@@ -22,7 +22,7 @@ _UNBOUNDED: Final = re.compile(r"\)[*+{]|\(\?(?!:)")  # a repeated group; flags,
 _REPETITION: Final = re.compile(r"[*+]|\{\d*,")
 
 # faulthandler's watchdog is a C thread: it ends the process while `re` holds the GIL, even if the parent is gone.
-_CHILD: Final = f"""
+_CHILD_SCRIPT: Final = f"""
 import faulthandler, marshal, re, sys
 pattern, text = marshal.loads(sys.stdin.buffer.read())
 faulthandler.dump_traceback_later({TIME_LIMIT}, exit=True)
@@ -71,5 +71,5 @@ def _match_in_child(pattern: str, text: str) -> bytes:
     from ..system.processes import Command, RunProcess, python_argv
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
-    command = Command(python_argv("-S", "-c", _CHILD), environment)
+    command = Command(python_argv("-S", "-c", _CHILD_SCRIPT), environment)
     return RunProcess(command, Deadline(_STARTUP), stdin_data=marshal.dumps((pattern, text))).perform().output.strip()

@@ -15,7 +15,7 @@ from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
-from ..system.files.reading import read_owned
+from ..system.files.reading import read_trusted_file
 from ..system.repositories import find_worktree_root
 from .manifest.compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
 
@@ -32,7 +32,7 @@ class Project(NamedTuple):
         manifest: the effective one.
         digest: a hash of the effective manifest, in hexadecimal; `fw allow` approves this hash.
         warnings: non-fatal problems in its manifests, one line each.
-        present, absent: the paths that the manifest search checked, split by whether the file exists.
+        existing_paths, missing_paths: the paths that the manifest search checked, split by whether the file exists.
         directory: that of the nearest manifest.
         profiles: all that the manifests define, whether they are active or not.
         branch: the git branch from which its manifest was read, because the checked-out one lacks it; else empty.
@@ -42,8 +42,8 @@ class Project(NamedTuple):
     manifest: Manifest
     digest: str
     warnings: Sequence[str]
-    present: Sequence[str] = ()
-    absent: Sequence[str] = ()
+    existing_paths: Sequence[str] = ()
+    missing_paths: Sequence[str] = ()
     directory: str = ""
     profiles: Sequence[str] = ()
     branch: str = ""
@@ -203,7 +203,7 @@ def _locate_cache(start: str, selected: Sequence[str], environment: Mapping[str,
 def _read_cache(path: str, version: str) -> dict[str, Any] | None:
     """The manifest that was compiled before, if it is still valid."""
     try:
-        raw = read_owned(path, _MAX_CACHE_BYTES)
+        raw = read_trusted_file(path, _MAX_CACHE_BYTES)
         if raw is None:
             return None
         document = read(raw.decode())
@@ -220,9 +220,9 @@ def _write_cache(path: str, document: Mapping[str, Any]) -> None:
     """Cache a compiled manifest; nothing depends on it."""
     import json
 
-    from ..system.files.private import make_directory
+    from ..system.files.private import make_private_directory
     from ..system.files.writing import write_atomically
 
     with suppress(FactoryWagerError):
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
         write_atomically(path, json.dumps(document).encode(), 0o600)

@@ -25,7 +25,7 @@ def locate_records(resolver: Resolver) -> Flow[PushRecords]:
     return PushRecords.locate(store.name, resolver.manifest.document["services"][0])
 
 
-def open_target(resolver: Resolver, record: PushRecord) -> Resolver:
+def open_target_resolver(resolver: Resolver, record: PushRecord) -> Resolver:
     """Return the resolver of a target's folder and profile, in the given checkout. The caller closes it."""
     directory = os.path.normpath(os.path.join(resolver.project.root, record.target.folder))
     if not os.path.isdir(directory):
@@ -54,7 +54,7 @@ def describe_old_copies(resolver: Resolver) -> Flow[list[str]]:
     """
     warnings = []
     for record in (yield from locate_records(resolver)).read():
-        warnings += yield from describe_record(record, partial(open_target, resolver, record))
+        warnings += yield from describe_record(record, partial(open_target_resolver, resolver, record))
     return warnings
 
 

@@ -13,20 +13,20 @@ from .manifest.compiled import DEFAULT_PROFILE, Manifest
 from .outcome import ValueOutcome, ValueStatus
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
-_PLAIN_ABSENCES = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
+_NOT_FOUND_REASONS = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
 _MAX_NAMES_IN_HINT = 10  # names in a hint; `setup` finds them all without
 _EXPIRY_WARNING_SECONDS = 14 * 86_400  # seconds before a token expires
-_FILE = ".env"
+_DOTENV_FILE = ".env"
 _LOCAL_FILE = ".env.local"  # which programs prefer to the other
 
 
-def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
+def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
     """Check that all required values are there and valid.
 
     Groups are judged over the declarations that have an outcome.
 
     Args:
-        at_run: whether the values are used now.  If not, values that each run asks for, or obtains, may be missing,
+        is_for_run: whether the values are used now.  If not, values that each run asks for, or obtains, may be missing,
             and protected ones may be locked.
 
     Raises:
@@ -37,14 +37,14 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
     .. versionadded:: 1.4
     """
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
-    failed = [each for each in failed if at_run or not each.is_protected]
-    absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if at_run else _MISSING
+    failed = [each for each in failed if is_for_run or not each.is_protected]
+    absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if is_for_run else _MISSING
     missing = [
         each for each in outcomes.values() if each.status in absent_statuses and manifest.requires(each.declaration)
     ]
     invalid = [each for each in outcomes.values() if each.status is ValueStatus.INVALID]
     present = [name for name, each in outcomes.items() if each.is_present]
-    groups = manifest.broken_groups(present, list(outcomes))
+    groups = manifest.find_violated_groups(present, list(outcomes))
     lines = [*_describe_failures(failed), *map(describe_problem, [*missing, *invalid]), *map(str, groups)]
     if not lines:
         return
@@ -54,9 +54,9 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
         [format_profile_command(manifest, "setup"), *(names if len(names) <= _MAX_NAMES_IN_HINT else ())]
     )
     hint = f"run `{command}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
-    files = [f"{_FILE}.{manifest.profiles[-1]}"]
+    files = [f"{_DOTENV_FILE}.{manifest.profiles[-1]}"]
     if DEFAULT_PROFILE in manifest.profiles:  # the values of these files are stored for that profile
-        files += [_LOCAL_FILE, _FILE]
+        files += [_LOCAL_FILE, _DOTENV_FILE]
     for file in files:
         # A value that is invalid in the file would be just as invalid in the store.
         in_file = [each.name for each in invalid if (each.source or "").endswith(f"{file})")]
@@ -75,13 +75,13 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
     else:
         if (
             names
-            and not os.path.lexists(_FILE)
-            and (other := find_in_main_work_tree(_FILE))
+            and not os.path.lexists(_DOTENV_FILE)
+            and (other := find_in_main_work_tree(_DOTENV_FILE))
             and _find_in_dotenv(other, names)
         ):
-            from ..model.shell import format_copy
+            from ..model.shell import format_file_copy_command
 
-            hint = f"run `{format_copy(other, _FILE)}` to copy the values from the main worktree"
+            hint = f"run `{format_file_copy_command(other, _DOTENV_FILE)}` to copy the values from the main worktree"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
         raise _copy_with_message(cause, text) from cause
@@ -183,9 +183,9 @@ def describe_problem(outcome: ValueOutcome, *, with_places: bool = True) -> str:
 def describe_search(outcome: ValueOutcome, *, with_places: bool = True) -> str:
     """Why the search found no usable value; see `describe_problem`."""
     places = (
-        [describe_place(each.source) for each in outcome.tried if each.why in _PLAIN_ABSENCES] if with_places else []
+        [describe_place(each.source) for each in outcome.tried if each.why in _NOT_FOUND_REASONS] if with_places else []
     )
-    reasons = [str(each) for each in outcome.tried if each.why not in _PLAIN_ABSENCES]
+    reasons = [str(each) for each in outcome.tried if each.why not in _NOT_FOUND_REASONS]
     return "; ".join(filter(None, [f"not found in {' or '.join(places)}" if places else "", *reasons, outcome.problem]))
 
 

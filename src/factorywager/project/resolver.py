@@ -32,7 +32,7 @@ from ..errors import (
 from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidValueError
-from ..model.settings import DELIVERED, FORWARDED, HOOK_STATE, Settings
+from ..model.settings import DELIVERED_VARIABLE, FORWARDED_STORE, HOOK_STATE, Settings
 from ..operations import Operations
 from .delivery import check_declared
 from .delivery_record import describe_choice
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from .sources.store_source import StoreSource
 
 _REFERENCE = re.compile(b"fw://")
-_UNUSUAL = re.compile(b"[^\x01-\x7f]")
+_NUL_OR_NON_ASCII = re.compile(b"[^\x01-\x7f]")
 _PROFILES_WITHOUT_DEFAULTS = frozenset({"prod", "production"})  # a secret has no default there
 
 
@@ -90,11 +90,13 @@ class Resolver:
         self.manifest = project.manifest
         self.operations = operations
         self.is_allowed = allowed
-        self.differing: list[str] = []  # variables whose value in the store in use is not the team's
+        self.differing_from_team: list[str] = []  # variables whose value in the store in use is not the team's
         self._environment = environment
         self._timeout = timeout
         self._settings = settings
-        self.is_nested = DELIVERED in environment or HOOK_STATE in environment  # whether `fw` may have set variables
+        self.is_nested = (
+            DELIVERED_VARIABLE in environment or HOOK_STATE in environment
+        )  # whether `fw` may have set variables
         self._sources = ProjectSources(project, operations, environment, ask, allowed, settings, leases)
 
     @cached_property
@@ -107,7 +109,7 @@ class Resolver:
     @property
     def environment(self) -> Mapping[str, str]:
         """The caller's own variables."""
-        return self.inheritance.own if self.is_nested else self._environment
+        return self.inheritance.caller_variables if self.is_nested else self._environment
 
     def describe_choice(self, modes: Collection[str] = ()) -> str:
         """See `delivery_record.describe_choice`."""
@@ -120,7 +122,7 @@ class Resolver:
 
         return DotenvSources(self.project, self.environment)
 
-    def open_other(self, directory: str, profile: str | None) -> Resolver:
+    def open_directory(self, directory: str, profile: str | None) -> Resolver:
         """A resolver for another folder of the repository or another profile; the caller closes it.
 
         Args:
@@ -136,7 +138,7 @@ class Resolver:
         return self.open_profiles(directory, [profile] if profile else ())
 
     def open_profiles(self, directory: str, profiles: Sequence[str]) -> Resolver:
-        """Like `open_other`, with exactly these profiles."""
+        """Like `open_directory`, with exactly these profiles."""
         from ..model import __version__
         from .project import load_project
 
@@ -148,7 +150,7 @@ class Resolver:
         other = load_project(directory, profiles, self._environment, __version__)
         return self._derive(Resolver, other, self.operations, is_allowed)
 
-    def open_with(self, kind: type[Resolver], operations: Operations) -> Resolver:
+    def with_operations(self, kind: type[Resolver], operations: Operations) -> Resolver:
         """A resolver for the same project that reads through other operations; the caller closes it."""
         other = self._derive(kind, self.project, operations, self.is_allowed)
         other.dotenv = self.dotenv
@@ -168,7 +170,7 @@ class Resolver:
         below = os.path.join(self.project.directory, "")
         for folder in self.manifest.members:
             if folder.startswith(below) and os.path.isdir(folder):
-                member = self.open_other(folder, None)
+                member = self.open_directory(folder, None)
                 if any(table.directory == os.path.realpath(folder) for table in member.manifest.dotenvs):
                     yield member
 
@@ -178,9 +180,9 @@ class Resolver:
 
     def exclude_served_file(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
-        self._sources.served = os.path.realpath(path)
+        self._sources.served_path = os.path.realpath(path)
         for layout in self.dotenv.layouts:
-            layout.ignored = self._sources.served
+            layout.ignored = self._sources.served_path
 
     def close(self) -> None:
         """Close the stores that were opened for the project's own sources; the one in use stays open."""
@@ -243,13 +245,13 @@ class Resolver:
         if any(name not in outcomes for name in needed):
             from .composition import ValueComposer
 
-            ValueComposer(self._validate, self._report_missing).complete(needed, outcomes)
+            ValueComposer(self._validate, self._report_missing).compose_all(needed, outcomes)
         for name, declaration in wanted.items():
             value = outcomes[name].value
             if value is not None and not self._sources.may_set(declaration, value):
                 outcomes[name] = reject_untrusted(outcomes[name])
             elif value is not None:
-                _warn_of_op(outcomes[name], value)
+                _warn_of_op_reference(outcomes[name], value)
         for name, outcome in outcomes.items():
             if name not in wanted and outcome.value is not None:
                 outcome.value.wipe()
@@ -274,8 +276,8 @@ class Resolver:
         check_declared(self.manifest, names)
         operations = self.operations.unprompted()
         operations.interactive = False
-        quiet = self.open_with(Resolver, operations)
-        quiet.inheritance, quiet.differing = self.inheritance, self.differing
+        quiet = self.with_operations(Resolver, operations)
+        quiet.inheritance, quiet.differing_from_team = self.inheritance, self.differing_from_team
         try:
             found = yield from self.inheritance.resolve_reusable(quiet, names, callers_first=callers_first)
         finally:
@@ -351,12 +353,12 @@ class Resolver:
                 )
         check_declared(self.manifest, names)
 
-    def require(self, outcomes: Mapping[str, ValueOutcome], *, at_run: bool = True) -> None:
+    def require(self, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
         """Raise one error for everything that is missing or not valid; see `requirement.require_values`."""
         if self.manifest.groups or any(each.value is None for each in outcomes.values()):
             from .requirement import require_values
 
-            require_values(self.manifest, outcomes, at_run=at_run)
+            require_values(self.manifest, outcomes, is_for_run=is_for_run)
 
     def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
         """The due dates of values whose declaration has a policy and whose store keeps dates."""
@@ -372,9 +374,9 @@ class Resolver:
 
         return find_entry_info(outcome, self._sources, {} if listed is None else listed)
 
-    def destination(self, declaration: Declaration) -> StoreSource | None:
+    def find_writable_store(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes; ``None`` if no source in the chain keeps values."""
-        return self._sources.destination(declaration)
+        return self._sources.find_writable_store(declaration)
 
     def list_stores(self, declaration: Declaration) -> list[StoreSource]:
         """The writable stores in its chain, in order."""
@@ -391,9 +393,9 @@ class Resolver:
             for ref in self._sources.open_store(item.source).list_refs(each)
         ]
 
-    def open_sources(self, *, ask: bool = False, keeps: bool = False) -> Mapping[str, Source]:
+    def open_sources(self, *, ask: bool = False, update_cache: bool = False) -> Mapping[str, Source]:
         """Return the manifest's sources by name; nothing is connected yet. See `ProjectSources.open_all`."""
-        opened = self._sources.open_all(ask=ask, keeps=keeps)
+        opened = self._sources.open_all(ask=ask, update_cache=update_cache)
         if not self.is_nested:
             return opened
         env_sources = {
@@ -419,7 +421,7 @@ class Resolver:
     def describe_sources(self, declaration: Declaration) -> list[str]:
         """The places of its chain's sources, in order; none is asked."""
         opened = self.open_sources()
-        return [opened[item.source].place(declaration) for item in declaration.chain]
+        return [opened[item.source].describe_location(declaration) for item in declaration.chain]
 
     # --- internals ----------------------------------------------------------------------------
 
@@ -439,15 +441,15 @@ class Resolver:
         if self.manifest.dotenvs:
             outcomes = self.dotenv.resolve_from_caller(to_query) if callers_first else {}
             to_query = [self.dotenv.skip_stale(each) for each in to_query if each.variable not in outcomes]
-        if self.operations.name == FORWARDED and to_query:
+        if self.operations.name == FORWARDED_STORE and to_query:
             forwarded, to_query = yield from self.read_forwarded(to_query, deadline)
             outcomes |= forwarded
-        search = ChainSearch(self.open_sources(ask=ask, keeps=mint), deadline)
+        search = ChainSearch(self.open_sources(ask=ask, update_cache=mint), deadline)
         found = yield from search.run([each for each in to_query if each.table.get("compose") is None])
         if unlock and any(lookup.failure is not None and lookup.failure.is_protected for lookup in found.values()):
             yield from self._sources.unlock_values(found.values(), deadline)
         if self.manifest.reads_team:
-            self.differing += yield from self._sources.compare_with_team(found, deadline)
+            self.differing_from_team += yield from self._sources.compare_with_team(found, deadline)
         if any(lookup.value is not None and _has_reference(lookup.value) for lookup in found.values()):
             from .sources.references import expand_references
 
@@ -556,7 +558,7 @@ class Resolver:
         return self._validate(declaration, value, place, outcome.tried)
 
 
-def _warn_of_op(outcome: ValueOutcome, value: Secret) -> None:
+def _warn_of_op_reference(outcome: ValueOutcome, value: Secret) -> None:
     """Warn of a 1Password reference.  It is delivered all the same, because the command may be ``op run``."""
     with value.bytes as view:
         if bytes(view[:5]) != b"op://":
@@ -589,7 +591,7 @@ def _replace_value(value: Secret, raw: bytes) -> Secret:
 def _is_plain_text(value: Secret) -> bool:
     """Whether it is text without a NUL; no copy of it is made."""
     with value.bytes as view:
-        if _UNUSUAL.search(view) is None:  # ASCII needs no further expression, which saves 2% of `run`
+        if _NUL_OR_NON_ASCII.search(view) is None:  # ASCII needs no further expression, which saves 2% of `run`
             return True
         from ..model.utf8 import is_utf8
 

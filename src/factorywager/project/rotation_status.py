@@ -51,12 +51,12 @@ def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
     kind = load_journal_kind("rotations")
     if kind is None or kind.list_states is None:
         return {}
-    records = JournalReader.of(operations, kind)
+    records = JournalReader.from_operations(operations, kind)
     try:
         journals = yield from records.journals()
     finally:
         records.close()
-    return {ref: state for each in journals if each.unfinished for ref, state in kind.list_states(each).items()}
+    return {ref: state for each in journals if each.is_unfinished for ref, state in kind.list_states(each).items()}
 
 
 def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
@@ -80,7 +80,7 @@ def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iter
     """
     entries = {Ref(info.service, info.name): info for info in infos}
     for declaration in resolver.manifest.declarations.values():
-        destination = resolver.destination(declaration)
+        destination = resolver.find_writable_store(declaration)
         if destination is not None and destination.operations.store is resolver.operations.store:
             yield (
                 declaration,

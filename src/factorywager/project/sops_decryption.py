@@ -46,7 +46,7 @@ def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool 
         CorruptError: the file was changed without sops, or a value is not text.
         PlatformError, DeadlineError: sops failed for another reason.
     """
-    title, kind = source.given or "", sops.detect_type(source.raw)
+    title, kind = source.given_path or "", sops.detect_type(source.raw)
     assert kind is not None
     if not is_installed("sops"):
         raise UnavailableError(
@@ -75,7 +75,7 @@ def decrypt_file(source: ValueFile, timeout: float | None, *, at_terminal: bool 
         values, is_flat = redact_keys([FoundValue(name, value) for name, value in variables.items()]), True
     else:
         values, is_flat = registry.by_name(kind).read((yield from decrypt(kind)) or b"", title, {}), False
-    return DecryptedFile(source._replace(format=registry.by_name(kind), found=_drop_positions(values)), is_flat)
+    return DecryptedFile(source._replace(format=registry.by_name(kind), values=_drop_positions(values)), is_flat)
 
 
 def _read_variables(
@@ -102,8 +102,7 @@ def _read_variables(
 def _drop_positions(values: Sequence[FoundValue]) -> list[FoundValue]:
     """The values without their places in the plaintext, which is in no file.  All count as secrets."""
     return [
-        found._replace(line=None, places=(), overridden_places=(), overridden_values=(), secret=True)
-        for found in values
+        found._replace(line=None, slots=(), overridden_slots=(), overridden_values=(), secret=True) for found in values
     ]
 
 

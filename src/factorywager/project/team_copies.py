@@ -14,12 +14,12 @@ from ..errors import FactoryWagerError
 from ..flow import Flow
 from ..model import Ref, Secret, __version__
 from ..model.partial_values import PartialValues
-from ..model.ref import entry_name, format_ref_arguments
+from ..model.ref import format_ref_arguments, variable_to_entry_name
 from ..model.reference import format_reference
 from ..model.settings import Settings
 from ..model.shell import quote_argument
 from ..operations import Operations
-from ..stores.team.file import FILE, STORE
+from ..stores.team.file import STORE, TEAM_FILE_NAME
 from . import known_copies, team_overrides
 from .manifest.compiled import Declaration, Manifest
 from .sources.store_source import StoreSource
@@ -41,9 +41,9 @@ class EntryPair(NamedTuple):
     team: Ref
 
     @property
-    def has_one_name(self) -> bool:
+    def has_matching_names(self) -> bool:
         """Whether the entries' names differ at most in spelling, as a sync requires."""
-        return entry_name(self.own.name) == entry_name(self.team.name)
+        return variable_to_entry_name(self.own.name) == variable_to_entry_name(self.team.name)
 
 
 class TeamDifference(NamedTuple):
@@ -224,7 +224,7 @@ class TeamCopies:
         from .project import load_project
 
         manifest = self._manifest
-        if pair.name in manifest.declarations and pair.has_one_name and pair.own.service == manifest.services[0]:
+        if pair.name in manifest.declarations and pair.has_matching_names and pair.own.service == manifest.services[0]:
             with suppress(FactoryWagerError):  # in a monorepo, the manifest may be that of another directory
                 here = load_project(None, manifest.profiles, os.environ, __version__).manifest
                 return here.services[0] == pair.own.service
@@ -267,7 +267,9 @@ class TeamCopies:
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=not is_outdated)
         if is_outdated:
             update = f"to update your copy, run {pull}"
-            return TeamDifference(pair, f"{subject} is outdated, so `fw run` uses the value in {FILE}; {update}", True)
+            return TeamDifference(
+                pair, f"{subject} is outdated, so `fw run` uses the value in {TEAM_FILE_NAME}; {update}", True
+            )
         (own, team), newer = dates, ""
         is_ahead = changed == "own" or (team is not None and team_overrides.is_override(self.own.name, pair.own, team))
         push = self.format_copy_command(pair, to_team=True, is_protected=is_protected, force=not is_ahead)
@@ -277,7 +279,7 @@ class TeamCopies:
                 (" (yours is newer)", suggestions[::-1]) if own > team else (" (the team's is newer)", suggestions)
             )
         differs = "differs" if is_sure else "is protected, and may differ"
-        return TeamDifference(pair, f"{subject} {differs} from {FILE}{newer}; {'; '.join(suggestions)}")
+        return TeamDifference(pair, f"{subject} {differs} from {TEAM_FILE_NAME}{newer}; {'; '.join(suggestions)}")
 
 
 def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:

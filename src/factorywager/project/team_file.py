@@ -10,7 +10,7 @@ from ..errors import ConflictError, FactoryWagerError
 from ..formats.toml_writing import format_toml_value
 from ..model import Ref
 from ..stores.team import storage
-from ..stores.team.file import FILE, STORE, decode_team_file
+from ..stores.team.file import STORE, TEAM_FILE_NAME, decode_team_file
 from .manifest.compiled import Manifest
 from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
 from .manifest.writing import UneditableManifestError
@@ -31,7 +31,7 @@ def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
     """
     file = find_manifest_in(directory)
     if file is None:
-        raise ConflictError(f"no manifest found in the directory of {FILE}", hint=MANUAL_SETUP_HINT)
+        raise ConflictError(f"no manifest found in the directory of {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
     try:
         text = add_team_source(file.text, file.parent_tables)
     except (UneditableManifestError, ValueError) as error:

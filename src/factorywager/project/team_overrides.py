@@ -14,8 +14,8 @@ from hashlib import blake2b
 
 from ..errors import StoreError
 from ..model import Ref
-from ..model.home import records_home
-from ..system.files.private import create_private, discard, make_directory
+from ..model.home import records_directory
+from ..system.files.private import create_private, make_private_directory, try_remove
 
 
 def record_override(store: str, own: Ref, team_modified: datetime) -> None:
@@ -23,8 +23,8 @@ def record_override(store: str, own: Ref, team_modified: datetime) -> None:
     with suppress(StoreError, OSError):
         path = _locate_record(store, own)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
-            make_directory(directory)
-        discard(path)
+            make_private_directory(directory)
+        try_remove(path)
         create_private(path, team_modified.isoformat().encode())
 
 
@@ -39,4 +39,4 @@ def is_override(store: str, own: Ref, team_modified: datetime) -> bool:
 
 def _locate_record(store: str, own: Ref) -> str:
     name = blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest()
-    return records_home("team-copies", f"{name}.override")
+    return records_directory("team-copies", f"{name}.override")

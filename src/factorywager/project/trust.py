@@ -17,8 +17,8 @@ from ..model.home import state_directory
 from ..model.json_reading import read
 from ..model.settings import is_sandboxed
 from ..model.stored_format import StoredFormat
-from ..system.files.private import make_directory, remove
-from ..system.files.reading import read_owned
+from ..system.files.private import make_private_directory, remove
+from ..system.files.reading import read_trusted_file
 from ..system.files.writing import write_atomically
 from .project import Project
 
@@ -35,7 +35,7 @@ def list_damaged_records(environment: Mapping[str, str] = os.environ) -> list[st
     for folder, _, names in os.walk(os.path.join(state or "", "allowed")) if state else ():
         for path in sorted(os.path.join(folder, name) for name in names):
             try:
-                is_intact = {"root", "digests"} <= read((read_owned(path, _MAX_BYTES) or b"").decode()).keys()
+                is_intact = {"root", "digests"} <= read((read_trusted_file(path, _MAX_BYTES) or b"").decode()).keys()
             except (ValueError, AttributeError):
                 is_intact = False
             if not is_intact:
@@ -84,7 +84,7 @@ class Trust:
         path = self.locate_record(project)
         if path is None:
             raise UnavailableError("cannot save the permission: no home directory found")
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
         from json import dumps
 
         record = {
@@ -144,7 +144,7 @@ class Trust:
 
     def _read(self, project: Project) -> dict[str, Any]:
         path = self.locate_record(project)
-        raw = None if path is None else read_owned(path, _MAX_BYTES)
+        raw = None if path is None else read_trusted_file(path, _MAX_BYTES)
         try:
             record: Any = read((raw or b"{}").decode())
             FORMAT.check_version(record.get("format"))

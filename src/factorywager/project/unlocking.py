@@ -26,7 +26,7 @@ _EXTRA_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key tak
 _MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of values
 _CHILD_CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); import factorywager; del sys.path[0]; "
-    "from factorywager.project.unlocking import answer; answer()"
+    "from factorywager.project.unlocking import run_child; run_child()"
 )
 
 
@@ -62,13 +62,15 @@ def _parse_response(response: object, file: str) -> Sequence[FoundValue]:
     raise CorruptError(f"cannot read the KeePass database {file}")
 
 
-def answer() -> None:
+def run_child() -> None:
     """Open the database on standard input, and print its values or the error; runs in the separate process."""
     disable_core_dumps()
     request = json.load(sys.stdin)
     response: dict[str, object]
     try:
-        found = keepass.unlock(b64decode(request["raw"]), request["file"], request["password"], expect=_limit_memory)
+        found = keepass.unlock(
+            b64decode(request["raw"]), request["file"], request["password"], reserve_memory=_limit_memory
+        )
         response = {"found": [(each.key, each.value, each.remarks, each.secret, each.origin) for each in found]}
     except FactoryWagerError as error:
         response = {"error": type(error).__name__, "message": error.message, "hint": error.hint}

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 MAX_FILE_BYTES: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
-_FAILURES: Final = FileErrors(
+_FILE_ERRORS: Final = FileErrors(
     hints={NotFoundError: "check the path, or run `fw secret migrate --from-env` to read environment variables instead"}
 )
-KIND: Final = FileKind(
-    "a credentials file", MAX_FILE_BYTES, _FAILURES, "specify a file that contains variables, such as .env"
+CREDENTIALS_FILE: Final = FileKind(
+    "a credentials file", MAX_FILE_BYTES, _FILE_ERRORS, "specify a file that contains variables, such as .env"
 )
 
 
@@ -33,21 +33,21 @@ class ValueFile(NamedTuple):
     """A file of values that was read, or the environment.
 
     Attributes:
-        given: the file as the user named it; ``None`` for the environment.
+        given_path: the file as the user named it; ``None`` for the environment.
         path: the file itself, absolute and free of symbolic links; ``None`` for what cannot be read a second time.
         format: of the file; ``None`` for the environment.
         raw: every byte of the file.
-        found: the values in it.
+        values: the values in it.
     """
 
-    given: str | None
+    given_path: str | None
     path: str | None
     format: Format | None
     raw: bytes
-    found: Sequence[FoundValue]
+    values: Sequence[FoundValue]
 
     def __repr__(self) -> str:
-        return f"ValueFile({self.given!r})"
+        return f"ValueFile({self.given_path!r})"
 
     @property
     def is_encrypted(self) -> bool:
@@ -56,7 +56,7 @@ class ValueFile(NamedTuple):
 
     def by_key(self) -> dict[str, FoundValue]:
         """The values by their names in the file; every call makes a new dict."""
-        return {found.key: found for found in self.found}
+        return {found.key: found for found in self.values}
 
 
 def read_value_file(
@@ -84,7 +84,7 @@ def read_value_file(
     wanted = registry.by_name(format_name) if format_name else None  # before anything is read
 
     def work() -> tuple[str | None, bytes]:
-        raw, regular = read_user_file(filename, KIND, deadline)
+        raw, regular = read_user_file(filename, CREDENTIALS_FILE, deadline)
         return (os.path.realpath(filename) if regular and filename != STDIN else None), raw
 
     path, raw = yield Work(work, deadline)
@@ -117,7 +117,7 @@ def read_raw(filename: str, deadline: Deadline) -> Flow[bytes]:
         NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError, TooLongError, DeadlineError: see
         `read_value_file`.
     """
-    return (yield from read_user_file_flow(filename, KIND, deadline)).raw
+    return (yield from read_user_file_flow(filename, CREDENTIALS_FILE, deadline)).raw
 
 
 def parse_value_file(raw: bytes, filename: str, environment: Mapping[str, str]) -> ValueFile:
@@ -131,7 +131,7 @@ def parse_value_file(raw: bytes, filename: str, environment: Mapping[str, str]) 
     return ValueFile(filename, None, kind, raw, kind.read(raw, filename, environment))
 
 
-def from_environment() -> ValueFile:
+def read_environment_values() -> ValueFile:
     """The variables of this process."""
     variables: Mapping[str, str] = os.environ
     if sys.platform == "win32":

@@ -51,7 +51,7 @@ found in the journals, and is resumed or undone. This is a complete rotation of 
         writer = yield from records.open_writer()
         try:
             for journal in (yield from writer.drop_expired(now)):
-                if journal.unfinished:
+                if journal.is_unfinished:
                     back = undo or journal.stage is Stage.UNDOING
                     yield from (backwards if back else forwards)(writer, journal, operations, target, ref)
         finally:

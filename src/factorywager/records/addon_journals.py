@@ -9,7 +9,7 @@ import os
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
-from ..model.home import default_home
+from ..model.home import default_vault_directory
 
 if TYPE_CHECKING:
     from .reader import JournalKind
@@ -28,7 +28,7 @@ def load_journal_kind(name: str) -> JournalKind[Any] | None:
     Raises:
         UnavailableError: the user has no home directory.
     """
-    if not os.path.lexists(os.path.join(default_home(), name)):
+    if not os.path.lexists(os.path.join(default_vault_directory(), name)):
         return None
     module, attribute = ADDON_JOURNALS[name]
     kind: JournalKind[Any] = getattr(import_module(module), attribute)

@@ -9,8 +9,8 @@ from typing import Final
 
 from ..errors import StoreError
 from ..model import Ref
-from ..model.home import records_home
-from ..system.files.private import create_private, discard, make_directory
+from ..model.home import records_directory
+from ..system.files.private import create_private, make_private_directory, try_remove
 
 RECORDS_DIRECTORY: Final = "backups"
 
@@ -25,17 +25,17 @@ def hash_name(store: str, ref: Ref) -> str:
 def record_deletions(entries: Iterable[tuple[str, Ref]]) -> None:
     """Record these entries, each with its store's name, if this computer has made backups into a folder."""
     with suppress(StoreError, OSError):  # at worst, a backup is kept longer
-        if os.path.isdir(records_home(RECORDS_DIRECTORY, "indexes")):
-            directory = records_home(RECORDS_DIRECTORY, "deleted")
-            make_directory(directory)
+        if os.path.isdir(records_directory(RECORDS_DIRECTORY, "indexes")):
+            directory = records_directory(RECORDS_DIRECTORY, "deleted")
+            make_private_directory(directory)
             for store, ref in entries:
-                discard(path := os.path.join(directory, hash_name(store, ref)))
+                try_remove(path := os.path.join(directory, hash_name(store, ref)))
                 create_private(path, b"")
 
 
 def was_deleted(name_hash: str, since: float) -> bool:
     """Whether a command has deleted an entry at or after a time, in seconds since the epoch."""
     try:
-        return os.path.getmtime(os.path.join(records_home(RECORDS_DIRECTORY, "deleted"), name_hash)) >= since
+        return os.path.getmtime(os.path.join(records_directory(RECORDS_DIRECTORY, "deleted"), name_hash)) >= since
     except (StoreError, OSError):
         return False

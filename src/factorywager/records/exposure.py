@@ -13,7 +13,7 @@ from typing import Any, Final
 from ..matching.masked_forms import list_masked_forms
 from ..matching.masker import Masker, PurePythonFinder
 from ..model import Ref
-from ..model.ref import HELPERS
+from ..model.ref import HELPERS_SERVICE
 
 MIN_SEARCH_LENGTH: Final = 6  # bytes; a shorter value occurs in unrelated files
 
@@ -41,7 +41,7 @@ def may_have_stored_entry(items: Sequence[Mapping[str, Any]], saved: Mapping[str
     if tools & {"pip", "uv"}:
         host = ref.service.split("://")[-1].partition("/")[0]
         return any(f"@{host}".encode() in text.lower() for text in saved.values())
-    return ref.service == HELPERS and ref.name.partition(":")[0] in tools
+    return ref.service == HELPERS_SERVICE and ref.name.partition(":")[0] in tools
 
 
 class ValueSearch:

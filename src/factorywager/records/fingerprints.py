@@ -29,7 +29,8 @@ class Fingerprints:
     """Fingerprints under one key.
 
     Args:
-        key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this object,
+        copy_key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this
+        object,
             so that its fingerprints mean nothing to a later run.
         earlier: previous keys, which some stored fingerprints may still use.
 
@@ -42,7 +43,7 @@ class Fingerprints:
         self._key = new_key() if key is None else key
         self._earlier = tuple(map(Fingerprints, previous_keys))
 
-    def of(self, kind: str, *parts: bytes | memoryview) -> str:
+    def compute(self, kind: str, *parts: bytes | memoryview) -> str:
         """The fingerprint of these parts, in this order: 64 hexadecimal digits; people see the first `SHOWN_DIGITS`.
 
         Args:
@@ -61,14 +62,14 @@ class Fingerprints:
         mac.update(parts[-1])
         return mac.hexdigest()
 
-    def of_value(self, value: Secret) -> str:
+    def compute_for_value(self, value: Secret) -> str:
         """The fingerprint of an entry's value."""
         with value.bytes as view:
-            return self.of("value", view)
+            return self.compute("value", view)
 
     def matches(self, fingerprint: str | None, kind: str, *parts: bytes | memoryview) -> bool:
-        """Whether a fingerprint that was kept is that of these parts; see `of`."""
-        if self.of(kind, *parts) == fingerprint:
+        """Whether a fingerprint that was kept is that of these parts; see `compute`."""
+        if self.compute(kind, *parts) == fingerprint:
             return True
         return any(each.matches(fingerprint, kind, *parts) for each in self._earlier)
 
@@ -77,7 +78,7 @@ class Fingerprints:
         with value.bytes as view:
             return self.matches(fingerprint, "value", view)
 
-    def key(self) -> Secret:
+    def copy_key(self) -> Secret:
         """A copy of the key, to be kept."""
         with self._key.bytes as view:
             return Secret(view)

@@ -20,9 +20,11 @@ Item = TypeVar("Item")
 
 FORMAT: Final = StoredFormat("the run journal", 1)
 
-SERVICE: Final = "ledger"  # of everything in the records' vault
-KEY: Final = Ref(SERVICE, "fingerprint-key")
-PREVIOUS_KEY: Final = Ref(SERVICE, "fingerprint-key/earlier")  # see `Fingerprints`; others begin with its name
+JOURNAL_SERVICE: Final = "ledger"  # of everything in the records' vault
+FINGERPRINT_KEY_REF: Final = Ref(JOURNAL_SERVICE, "fingerprint-key")
+PREVIOUS_FINGERPRINT_KEY_REF: Final = Ref(
+    JOURNAL_SERVICE, "fingerprint-key/earlier"
+)  # see `Fingerprints`; others begin with its name
 PROTECTED_NAME: Final = "protected"  # kept with a run: see `JournalReader.read_protected`
 JOURNAL_PREFIX: Final = "journal/"
 
@@ -52,7 +54,7 @@ class Journal(NamedTuple, Generic[Item]):
     items: tuple[Item, ...]
 
     @property
-    def unfinished(self) -> bool:
+    def is_unfinished(self) -> bool:
         """Whether the run is still in progress, or was interrupted."""
         return self.stage is not Stage.DONE
 

@@ -1,11 +1,11 @@
-"""The keys for fingerprints, seals and signatures, which are stored in the reserved service `ref.SCAN`.
+"""The keys for fingerprints, seals and signatures, which are stored in the reserved service `ref.SCAN_SERVICE`.
 
-Fingerprints and seals share one key but cannot be confused: a seal is `Fingerprints.of("seal", text)`.
+Fingerprints and seals share one key but cannot be confused: a seal is `Fingerprints.compute("seal", text)`.
 Signatures have a key of their own (`signing`).
 
-A command that only reads calls `find`, which never writes. `obtain` creates a missing key; only commands that produce
-something to compare or verify later (a baseline, a sealed report) call it. The key for a journal's fingerprints is
-stored with the journal instead, so that neither can be lost without the other (see `reader`).
+A command that only reads calls `find`, which never writes. `get_or_create` creates a missing key; only commands that
+produce something to compare or verify later (a baseline, a sealed report) call it. The key for a journal's fingerprints
+is stored with the journal instead, so that neither can be lost without the other (see `reader`).
 
 In format 1, a key is 64 hexadecimal digits. Later formats begin with the format number and a colon.
 """
@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeVar
 
 from ..flow import Flow
 from ..model import Ref, Secret
-from ..model.ref import SCAN
+from ..model.ref import SCAN_SERVICE
 from ..model.stored_format import StoredFormat
 from .fingerprints import Fingerprints, new_key
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 FORMAT: Final = StoredFormat("the fingerprint or signing key", 1)
-_NUMBER: Final = re.compile(rb"([0-9]{1,9}):")
+_FORMAT_PREFIX: Final = re.compile(rb"([0-9]{1,9}):")
 
 
 class StoreKey(NamedTuple, Generic[T]):
@@ -37,14 +37,14 @@ class StoreKey(NamedTuple, Generic[T]):
     Attributes:
         ref: its entry.
         reason: why it is written, for observers.
-        use: creates the object that uses the key, such as `Fingerprints`.
+        factory: creates the object that uses the key, such as `Fingerprints`.
 
     .. versionadded:: 1.4
     """
 
     ref: Ref
     reason: str
-    use: Callable[[Secret], T]
+    factory: Callable[[Secret], T]
 
     def find(self, operations: StoreAccess) -> Flow[T | None]:
         """The key, ready for use; ``None`` if the store has none yet.  Writes nothing.
@@ -54,9 +54,9 @@ class StoreKey(NamedTuple, Generic[T]):
             UnavailableError: a later version made the key.
         """
         key = yield from operations.get(self.ref)
-        return None if key is None else self.use(_check_key_format(key, operations.name))
+        return None if key is None else self.factory(_check_key_format(key, operations.name))
 
-    def obtain(self, operations: StoreAccess) -> Flow[T]:
+    def get_or_create(self, operations: StoreAccess) -> Flow[T]:
         """The key, ready for use; it is created if the store has none.
 
         Raises:
@@ -64,12 +64,12 @@ class StoreKey(NamedTuple, Generic[T]):
             UnavailableError: a later version made the key.
         """
         key = yield from operations.internally(self.reason).get_or_create(self.ref, new_key)
-        return self.use(_check_key_format(key, operations.name))
+        return self.factory(_check_key_format(key, operations.name))
 
 
-KEY: Final = Ref(SCAN, "fingerprint-key")
-_FINGERPRINTS: Final = StoreKey(KEY, "fingerprints", Fingerprints)
-find, obtain = _FINGERPRINTS.find, _FINGERPRINTS.obtain
+FINGERPRINT_KEY_REF: Final = Ref(SCAN_SERVICE, "fingerprint-key")
+_FINGERPRINTS: Final = StoreKey(FINGERPRINT_KEY_REF, "fingerprints", Fingerprints)
+find, get_or_create = _FINGERPRINTS.find, _FINGERPRINTS.get_or_create
 
 
 def _check_key_format(key: Secret, store: str) -> Secret:
@@ -85,5 +85,5 @@ def _check_key_format(key: Secret, store: str) -> Secret:
 
 def _read_format_number(view: memoryview) -> int | None:
     """A function of its own, because a match holds the view for as long as it lives."""
-    found = _NUMBER.match(view)
+    found = _FORMAT_PREFIX.match(view)
     return None if found is None else int(found[1])

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from ..errors import UnavailableError
-from ..model.home import records_home
+from ..model.home import records_directory
 from .deletions import RECORDS_DIRECTORY
 
 _DAY: Final = timedelta(days=1)
@@ -19,7 +19,7 @@ def find_last_backup(store: str) -> datetime | None:
     .. versionadded:: 1.4
     """
     try:
-        made = datetime.fromtimestamp(os.stat(records_home(RECORDS_DIRECTORY, store)).st_mtime, UTC)
+        made = datetime.fromtimestamp(os.stat(records_directory(RECORDS_DIRECTORY, store)).st_mtime, UTC)
     except (OSError, UnavailableError):
         return None
     return None if made > datetime.now(UTC) + _DAY else made

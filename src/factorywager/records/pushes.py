@@ -13,11 +13,11 @@ from typing import Final, NamedTuple
 
 from ..errors import CorruptError
 from ..flow import Deadline, Flow
-from ..model.home import records_home
+from ..model.home import records_directory
 from ..model.stored_format import StoredFormat
 from ..system.files.lock import FileLock, acquire
-from ..system.files.private import make_directory, remove
-from ..system.files.reading import read_owned
+from ..system.files.private import make_private_directory, remove
+from ..system.files.reading import read_trusted_file
 from ..system.files.writing import write_atomically
 
 FORMAT: Final = StoredFormat("the push record", 1)
@@ -81,12 +81,12 @@ class PushRecords:
     def locate(cls, store: str, service: str) -> PushRecords:
         """Return those of the project with this service; in a monorepo, that is the root's."""
         name = blake2b(service.encode(), digest_size=12).hexdigest()
-        return cls(os.path.join(records_home("pushes", store), f"{name}.json"))
+        return cls(os.path.join(records_directory("pushes", store), f"{name}.json"))
 
     @classmethod
     def list_all(cls, store: str) -> list[PushRecords]:
         """Return those of every project."""
-        directory = records_home("pushes", store)
+        directory = records_directory("pushes", store)
         names = sorted(os.listdir(directory)) if os.path.isdir(directory) else []
         return [cls(os.path.join(directory, name)) for name in names if name.endswith(".json")]
 
@@ -94,9 +94,9 @@ class PushRecords:
         """Wait for other pushes of the project. Hold the lock from `read` until the last `save`."""
         directory = os.path.dirname(self._path)
         for each in (os.path.dirname(os.path.dirname(directory)), os.path.dirname(directory), directory):
-            make_directory(each)
+            make_private_directory(each)
         busy = "another `fw push` is running for this project"
-        return acquire(f"{self._path}.lock", deadline, busy=busy, hint="try again when it has finished")
+        return acquire(f"{self._path}.lock", deadline, busy_message=busy, hint="try again when it has finished")
 
     def read(self) -> list[PushRecord]:
         """Return the records, oldest target first.
@@ -104,7 +104,7 @@ class PushRecords:
         Raises:
             CorruptError, UnavailableError: the file is damaged, or a newer version wrote it.
         """
-        if (raw := read_owned(self._path, _MAX_BYTES)) is None:
+        if (raw := read_trusted_file(self._path, _MAX_BYTES)) is None:
             return []
         try:
             document = json.loads(raw)

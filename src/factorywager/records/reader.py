@@ -20,20 +20,20 @@ from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol
 from ..errors import CorruptError
 from ..flow import Flow, Work
 from ..model import Ref, Secret
-from ..model.home import records_home
+from ..model.home import records_directory
 from ..model.partial_values import PartialValues
 from ..model.secret import is_protected
 from ..model.stored_format import StoredFormat
-from ..stores.vault.translate import FAILURES
+from ..stores.vault.translate import VAULT_FILE_ERRORS
 from ..system.files import lock
 from .fingerprints import Fingerprints
 from .journal import (
+    FINGERPRINT_KEY_REF,
     HOME_NAME,
     JOURNAL_PREFIX,
-    KEY,
-    PREVIOUS_KEY,
+    JOURNAL_SERVICE,
+    PREVIOUS_FINGERPRINT_KEY_REF,
     PROTECTED_NAME,
-    SERVICE,
     Codec,
     HomeRelocation,
     Item,
@@ -64,8 +64,8 @@ if TYPE_CHECKING:
 FORMAT: Final = StoredFormat("the records of earlier runs", 1)
 
 
-_FORMAT: Final = Ref(SERVICE, "format")
-_HOME: Final = f"/kept/{HOME_NAME}"
+_FORMAT_REF: Final = Ref(JOURNAL_SERVICE, "format")
+_HOME_SUFFIX: Final = f"/kept/{HOME_NAME}"
 
 
 class LegacyRecords(Protocol):
@@ -135,14 +135,14 @@ class JournalReader(Generic[Item]):
         self.operations = operations
         self.kind = kind
         self.terms = terms
-        self.directory = records_home(kind.name, store.name)
+        self.directory = records_directory(kind.name, store.name)
         self.vault = open_record_vault(self.directory, store)
         self._store = store
         self._is_located = False
-        self._read: VaultStore | LegacyRecords = self.vault
+        self._source: VaultStore | LegacyRecords = self.vault
 
     @classmethod
-    def of(cls, operations: StoreAccess, kind: JournalKind[Item]) -> JournalReader[Item]:
+    def from_operations(cls, operations: StoreAccess, kind: JournalKind[Item]) -> JournalReader[Item]:
         """Create a reader for one kind of journal on the store of these operations, which also keeps its key."""
         return cls(KeyStore(operations), kind, operations.terms, operations)
 
@@ -156,7 +156,7 @@ class JournalReader(Generic[Item]):
                 self.vault = open_record_vault(directory, self._store)
             with self._explain_errors():
                 legacy = yield from self._open_legacy()
-            self._read = legacy or self.vault
+            self._source = legacy or self.vault
             self._is_located = True
 
     def journals(self) -> Flow[list[Journal[Item]]]:
@@ -167,7 +167,7 @@ class JournalReader(Generic[Item]):
         """
         yield from self.locate()
         with self._explain_errors():
-            infos = yield from self._read.list(SERVICE, self.terms())
+            infos = yield from self._source.list(JOURNAL_SERVICE, self.terms())
         return (yield from self.read_journals(info.name for info in infos))
 
     def list_names(self, identity: str) -> Flow[list[str]]:
@@ -175,7 +175,7 @@ class JournalReader(Generic[Item]):
         prefix = f"{identity}/"
         no_names: Sequence[str] = ()
         names = yield from self.vault.access.read(
-            lambda entries: entries.list_names(SERVICE, prefix), self.terms(), no_names
+            lambda entries: entries.list_names(JOURNAL_SERVICE, prefix), self.terms(), no_names
         )
         return [*names, JOURNAL_PREFIX + identity]
 
@@ -184,14 +184,18 @@ class JournalReader(Generic[Item]):
         names = [name for name in names if name.startswith(JOURNAL_PREFIX) or _is_journal_part(name)]
         with self._explain_errors():
             # if a record were skipped, a run would seem less advanced than it is, or disappear
-            records = _require_readable((yield from self._read.get_many(SERVICE, [*names, _FORMAT.name], self.terms())))
-        FORMAT.check_version_record(records.pop(_FORMAT.name, None))
-        raw = {name: _bytes(value) for name, value in records.items() if not name.endswith(_HOME)}
+            records = _require_readable(
+                (yield from self._source.get_many(JOURNAL_SERVICE, [*names, _FORMAT_REF.name], self.terms()))
+            )
+        FORMAT.check_version_record(records.pop(_FORMAT_REF.name, None))
+        raw = {name: _consume_bytes(value) for name, value in records.items() if not name.endswith(_HOME_SUFFIX)}
         found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)]
         found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda journal: journal.identity)]
         if (relocate := self.kind.relocate) is None:
             return found
-        homes = {name: value for name, value in records.items() if name.endswith(_HOME)}  # those that can be read
+        homes = {
+            name: value for name, value in records.items() if name.endswith(_HOME_SUFFIX)
+        }  # those that can be read
         relocations = [
             HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found
         ]
@@ -207,7 +211,7 @@ class JournalReader(Generic[Item]):
             LockedError: the run is about a protected entry, and nobody can be asked to unlock it.
         """
         with self._explain_errors():
-            value = yield from self._read.get(Ref(SERVICE, saved_value_name(journal, name)), self.terms())
+            value = yield from self._source.get(Ref(JOURNAL_SERVICE, saved_value_name(journal, name)), self.terms())
         return None if value is None else (yield from self._decrypt(journal, name, value))
 
     def read_protected(self, journal: Journal[Item]) -> Flow[dict[str, Ref]]:
@@ -233,7 +237,9 @@ class JournalReader(Generic[Item]):
         """The values of several names, as `read_saved` returns them; those that were not kept are left out."""
         names_by_record = {saved_value_name(journal, name): name for name in names}
         with self._explain_errors():
-            found = _require_readable((yield from self._read.get_many(SERVICE, list(names_by_record), self.terms())))
+            found = _require_readable(
+                (yield from self._source.get_many(JOURNAL_SERVICE, list(names_by_record), self.terms()))
+            )
         values = {}
         for name, value in found.items():
             values[names_by_record[name]] = yield from self._decrypt(journal, names_by_record[name], value)
@@ -243,10 +249,10 @@ class JournalReader(Generic[Item]):
         """Everything that was kept with a run, by name; what is encrypted stays so."""
         prefix = saved_value_name(journal, "")
         with self._explain_errors():
-            names = [info.name for info in (yield from self._read.list(SERVICE, self.terms()))]
+            names = [info.name for info in (yield from self._source.list(JOURNAL_SERVICE, self.terms()))]
             names = [name for name in names if name.startswith(prefix)]
-            found = _require_readable((yield from self._read.get_many(SERVICE, names, self.terms())))
-        return {name.removeprefix(prefix): _bytes(value) for name, value in found.items()}
+            found = _require_readable((yield from self._source.get_many(JOURNAL_SERVICE, names, self.terms())))
+        return {name.removeprefix(prefix): _consume_bytes(value) for name, value in found.items()}
 
     def fingerprints(self) -> Flow[Fingerprints | None]:
         """Fingerprints under the records' key; ``None`` if there are no records yet.  Writes nothing.
@@ -256,11 +262,13 @@ class JournalReader(Generic[Item]):
         """
         yield from self.locate()
         with self._explain_errors():
-            infos = yield from self._read.list(SERVICE, self.terms())
-            legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_KEY.name)]
-            records = yield from self._read.get_many(SERVICE, [KEY.name, _FORMAT.name, *legacy], self.terms())
-        FORMAT.check_version_record(records.get(_FORMAT.name))
-        key = records.get(KEY.name)
+            infos = yield from self._source.list(JOURNAL_SERVICE, self.terms())
+            legacy = [info.name for info in infos if info.name.startswith(PREVIOUS_FINGERPRINT_KEY_REF.name)]
+            records = yield from self._source.get_many(
+                JOURNAL_SERVICE, [FINGERPRINT_KEY_REF.name, _FORMAT_REF.name, *legacy], self.terms()
+            )
+        FORMAT.check_version_record(records.get(_FORMAT_REF.name))
+        key = records.get(FINGERPRINT_KEY_REF.name)
         return None if key is None else Fingerprints(key, *(records[name] for name in legacy if name in records))
 
     def check_writable(self) -> Flow[None]:
@@ -293,7 +301,7 @@ class JournalReader(Generic[Item]):
                 legacy = yield from self._open_legacy()
                 if legacy is not None:
                     yield from legacy.convert(self.terms())
-            self._read = self.vault
+            self._source = self.vault
             fingerprints = yield from self.fingerprints()
         except BaseException:
             writer_lock.close()
@@ -308,7 +316,7 @@ class JournalReader(Generic[Item]):
         if not is_protected(value) or not (protected := (yield from self.read_protected(journal))):
             return value
         assert self.operations is not None
-        self.operations.announce(protected.values())
+        self.operations.expect_refs(protected.values())
         return (yield from self.operations.decrypt(get_owning_ref(protected, name), value))
 
     def _open_legacy(self) -> Flow[LegacyRecords | None]:
@@ -350,7 +358,7 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
             f"{kind.singular}",
             hint="choose a different store with FACTORYWAGER_STORE",
         )
-    records = JournalReader.of(operations, kind)
+    records = JournalReader.from_operations(operations, kind)
     yield from records.locate()
     return records
 
@@ -370,7 +378,11 @@ def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[
         DeadlineError: it has.
     """
     yield Work(lambda: make_record_directory(directory), terms.deadline)
-    return (yield from lock.acquire(f"{directory}{os.sep}lock", terms.deadline, busy=busy, hint=hint, errors=FAILURES))
+    return (
+        yield from lock.acquire(
+            f"{directory}{os.sep}lock", terms.deadline, busy_message=busy, hint=hint, errors=VAULT_FILE_ERRORS
+        )
+    )
 
 
 def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
@@ -379,15 +391,15 @@ def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
         CorruptError: one of them cannot be read; a missing path of the home directory does not matter.
     """
     for name, error in PartialValues.of(found).unreadable.items():
-        if not name.endswith(_HOME):
+        if not name.endswith(_HOME_SUFFIX):
             raise error
     return found
 
 
 def _is_journal_part(name: str) -> bool:
-    return is_item(name) or name.endswith(_HOME)
+    return is_item(name) or name.endswith(_HOME_SUFFIX)
 
 
-def _bytes(value: Secret) -> bytes:
+def _consume_bytes(value: Secret) -> bytes:
     with value.lease() as view:
         return bytes(view)

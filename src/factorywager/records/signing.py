@@ -1,6 +1,6 @@
 """`Signer` and `VerifyingKey`: Ed25519 signatures (RFC 8032), which the public key checks without the store.
 
-The private key is one entry of `ref.SCAN` and never leaves the store.
+The private key is one entry of `ref.SCAN_SERVICE` and never leaves the store.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..errors import CorruptError, NotFoundError
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
-from ..model.ref import SCAN
+from ..model.ref import SCAN_SERVICE
 from ..system.files.descriptor import FileErrors
 from ..system.files.reading import FileKind, describe_path, read_user_file_flow
 from .keys import StoreKey
@@ -19,13 +19,15 @@ from .keys import StoreKey
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-KEY: Final = Ref(SCAN, "signing-key")
+SIGNING_KEY_REF: Final = Ref(SCAN_SERVICE, "signing-key")
 
 _ID_DIGITS: Final = 16
 _SIGNATURE: Final = re.compile(r"[0-9a-f]{128}")
 
-_HINT: Final = "run `fw audit prove --public-key` on the machine that created the report to get its key"
-_PUBLIC: Final = FileKind("a public key", 1 << 16, FileErrors(hints={NotFoundError: _HINT}), _HINT)
+_PUBLIC_KEY_HINT: Final = "run `fw audit prove --public-key` on the machine that created the report to get its key"
+_PUBLIC_KEY_FILE: Final = FileKind(
+    "a public key", 1 << 16, FileErrors(hints={NotFoundError: _PUBLIC_KEY_HINT}), _PUBLIC_KEY_HINT
+)
 _READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 
@@ -106,8 +108,8 @@ class Signer:
         self._key.wipe()
 
 
-_SIGNER: Final = StoreKey(KEY, "signatures", Signer)
-find, obtain = _SIGNER.find, _SIGNER.obtain
+_SIGNER: Final = StoreKey(SIGNING_KEY_REF, "signatures", Signer)
+find, get_or_create = _SIGNER.find, _SIGNER.get_or_create
 
 
 def read_public_key(path: str) -> Flow[VerifyingKey]:
@@ -124,11 +126,13 @@ def read_public_key(path: str) -> Flow[VerifyingKey]:
     from cryptography.hazmat.primitives.serialization import load_pem_public_key
 
     deadline = Deadline(_READ_TIMEOUT)
-    raw = (yield from read_user_file_flow(path, _PUBLIC, deadline)).raw
+    raw = (yield from read_user_file_flow(path, _PUBLIC_KEY_FILE, deadline)).raw
     try:
         key = load_pem_public_key(raw)
         if not isinstance(key, Ed25519PublicKey):
             raise ValueError
     except (ValueError, UnsupportedAlgorithm):
-        raise CorruptError(f"{describe_path(path)}: not an Ed25519 public key in PEM format", hint=_HINT) from None
+        raise CorruptError(
+            f"{describe_path(path)}: not an Ed25519 public key in PEM format", hint=_PUBLIC_KEY_HINT
+        ) from None
     return VerifyingKey(key.public_bytes_raw())

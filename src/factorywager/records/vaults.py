@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, TypeVar
 from ..errors import AuthenticationError, CorruptError, NotFoundError, StoreError
 from ..flow import Flow, Work
 from ..model import Ref, Secret
-from ..model.home import default_home, records_home
-from ..model.ref import VAULT
+from ..model.home import default_vault_directory, records_directory
+from ..model.ref import VAULT_KEYS_SERVICE
 from ..model.settings import Settings
 from ..stores.provider import is_user_store
 from ..stores.vault.access import ReopenNeeded
 from ..stores.vault.home import CurrentHeader, VaultDirectory
 from ..stores.vault.store import VaultStore
-from ..stores.vault.translate import FAILURES
+from ..stores.vault.translate import VAULT_FILE_ERRORS
 from ..stores.vault.wire import Mode
-from ..system.files.private import check_can_make_directory, make_directory
+from ..system.files.private import check_can_make_directory, make_private_directory
 
 if TYPE_CHECKING:
     from ..stores.store import Options, Store, Terms
@@ -40,7 +40,7 @@ def open_record_vault(directory: str, store: Store) -> VaultStore:
 
 def list_record_directories() -> list[str]:
     """List the directories of all record vaults, for local and remote stores."""
-    home = default_home()
+    home = default_vault_directory()
     kinds = [f"{home}{os.sep}{kind}" for kind in sorted(os.listdir(home))] if os.path.isdir(home) else []
     found = [f"{kind}{os.sep}{name}" for kind in kinds if os.path.isdir(kind) for name in sorted(os.listdir(kind))]
     return [each for each in found if has_vault(each)]
@@ -57,18 +57,18 @@ def find_record_directory(kind: str, store: Store, terms: Terms) -> Flow[str]:
 
     Several stores can share a name: two servers, or two team files. A directory belongs to the store that has its key.
     """
-    directory = base_directory = records_home(kind, store.name)
+    directory = base_directory = records_directory(kind, store.name)
     number = 1
     while not is_user_store(store.name):
         home = VaultDirectory(directory)
-        current: CurrentHeader | None = yield Work(home.read, terms.deadline)
+        current: CurrentHeader | None = yield Work(home.read_header, terms.deadline)
         if current is None:
             break
-        key = yield from store.get(Ref(VAULT, current.header.entry), terms)
+        key = yield from store.get(Ref(VAULT_KEYS_SERVICE, current.header.key_entry_name), terms)
         if key is not None:
             key.wipe()
             break
-        if (yield Work(home.identity, terms.deadline)) != current.identity:
+        if (yield Work(home.header_identity, terms.deadline)) != current.identity:
             continue  # another process has just given it a new key
         number += 1
         directory = f"{base_directory}-{number}"
@@ -82,13 +82,13 @@ def make_record_directory(directory: str) -> None:
         StoreError: it cannot be made.
     """
     for path in _list_levels(directory):
-        make_directory(path, FAILURES)
+        make_private_directory(path, VAULT_FILE_ERRORS)
 
 
 def check_record_directory(directory: str) -> None:
     """For a dry run: check that the directory could be created and written, without creating anything."""
     for path in _list_levels(directory):
-        check_can_make_directory(path, FAILURES)
+        check_can_make_directory(path, VAULT_FILE_ERRORS)
 
 
 def _list_levels(directory: str) -> tuple[str, str, str]:

@@ -13,10 +13,10 @@ from ..stores.store import Options
 from ..stores.vault.wire import Mode
 from .fingerprints import Fingerprints
 from .journal import (
+    FINGERPRINT_KEY_REF,
     HOME_NAME,
-    KEY,
+    JOURNAL_SERVICE,
     PROTECTED_NAME,
-    SERVICE,
     Item,
     Journal,
     Stage,
@@ -47,15 +47,15 @@ class JournalWriter(Generic[Item]):
     Attributes:
         fingerprints: uses the vault's fingerprint key. Before the first `begin`, this is a new key, which
             `ensure_vault` saves.
-        changed: the IDs of the journals that were written or dropped. A caller that caches journals clears it.
+        changed_ids: the IDs of the journals that were written or dropped. A caller that caches journals clears it.
 
     .. versionadded:: 1.4
     """
 
     def __init__(self, records: JournalReader[Item], lock: FileLock, fingerprints: Fingerprints | None) -> None:
-        self.records = records
+        self.reader = records
         self.fingerprints = fingerprints or Fingerprints()
-        self.changed: set[str] = set()
+        self.changed_ids: set[str] = set()
         self._has_key = fingerprints is not None
         self._vault = records.vault
         self._admin = records.vault.admin
@@ -81,18 +81,20 @@ class JournalWriter(Generic[Item]):
             for name, ref in protected.items():
                 saved[name] = yield from self._encrypt(ref, saved[name])
         values = {saved_value_name(journal, name): value for name, value in saved.items()}
-        if self.records.kind.relocate is not None:
+        if self.reader.kind.relocate is not None:
             values[saved_value_name(journal, HOME_NAME)] = encode_current_home()
-        values[journal_name(journal)] = Secret(encode_journal(journal, self.records.kind.codec))
-        self.changed.add(journal.identity)
-        yield from self._vault.set_many(SERVICE, values, self.records.terms(), Options())
+        values[journal_name(journal)] = Secret(encode_journal(journal, self.reader.kind.codec))
+        self.changed_ids.add(journal.identity)
+        yield from self._vault.set_many(JOURNAL_SERVICE, values, self.reader.terms(), Options())
         return journal
 
     def ensure_vault(self) -> Flow[None]:
         """Make the records' vault, with the key of the fingerprints, unless it exists."""
         if not self._has_key:
-            yield from self._admin.ensure(Mode.SEALED, self.records.terms())
-            yield from self._vault.set(KEY, self.fingerprints.key(), self.records.terms(), Options())
+            yield from self._admin.ensure(Mode.SEALED, self.reader.terms())
+            yield from self._vault.set(
+                FINGERPRINT_KEY_REF, self.fingerprints.copy_key(), self.reader.terms(), Options()
+            )
             self._has_key = True
 
     def update_item(self, journal: Journal[Item], number: int, item: Item) -> Flow[Journal[Item]]:
@@ -102,22 +104,22 @@ class JournalWriter(Generic[Item]):
             number: the item's index in `Journal.items`.
             item: replaces it.
         """
-        yield from self._put(journal, item_name(journal, number), encode_item(item, self.records.kind.codec))
+        yield from self._put(journal, item_name(journal, number), encode_item(item, self.reader.kind.codec))
         return journal._replace(items=(*journal.items[:number], item, *journal.items[number + 1 :]))
 
     def set_stage(self, journal: Journal[Item], stage: Stage) -> Flow[Journal[Item]]:
         """Write down the progress of the run."""
         journal = journal._replace(stage=stage)
-        yield from self._put(journal, journal_name(journal), encode_journal(journal, self.records.kind.codec))
+        yield from self._put(journal, journal_name(journal), encode_journal(journal, self.reader.kind.codec))
         return journal
 
     def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
         """See `JournalReader.read_saved`."""
-        return self.records.read_saved(journal, name)
+        return self.reader.read_saved(journal, name)
 
     def save_value(self, journal: Journal[Item], name: str, value: Secret, *, is_secret: bool = True) -> Flow[None]:
         """Keep one more value with a run; a secret one is encrypted if the run is about protected entries."""
-        if is_secret and (protected := (yield from self.records.read_protected(journal))):
+        if is_secret and (protected := (yield from self.reader.read_protected(journal))):
             value = yield from self._encrypt(get_owning_ref(protected, name), value)
         with value.lease() as view:
             yield from self._put(journal, saved_value_name(journal, name), bytes(view))
@@ -128,15 +130,15 @@ class JournalWriter(Generic[Item]):
             return
         names = []
         for journal in journals:
-            self.changed.add(journal.identity)
-            names += yield from self.records.list_names(journal.identity)
-        yield from self._vault.delete_many(SERVICE, names, self.records.terms())
+            self.changed_ids.add(journal.identity)
+            names += yield from self.reader.list_names(journal.identity)
+        yield from self._vault.delete_many(JOURNAL_SERVICE, names, self.reader.terms())
 
     # --- all of them --------------------------------------------------------------------------
 
     def journals(self) -> Flow[list[Journal[Item]]]:
         """See `JournalReader.journals`; under the lock no other process changes them."""
-        return self.records.journals()
+        return self.reader.journals()
 
     def drop_expired(self, now: int, journals: list[Journal[Item]] | None = None) -> Flow[list[Journal[Item]]]:
         """Forget the runs that are done and can no longer be undone; returns the journals that are left.
@@ -152,7 +154,7 @@ class JournalWriter(Generic[Item]):
             journals = yield from self.journals()
         if journals and now - max(journal.begun for journal in journals) > _MAX_IDLE_SECONDS:
             return journals
-        expired = [journal for journal in journals if not journal.unfinished and journal.undo_until <= now]
+        expired = [journal for journal in journals if not journal.is_unfinished and journal.undo_until <= now]
         yield from self.drop(*expired)
         return [journal for journal in journals if journal not in expired]
 
@@ -162,17 +164,17 @@ class JournalWriter(Generic[Item]):
         An old copy of a dropped record can then only be opened with the store's own key, like the store's secrets.
         """
         yield from self.drop(*journals)
-        if (yield from self._admin.status(self.records.terms())).exists:
-            yield from self._admin.rekey(None, self.records.terms())
+        if (yield from self._admin.status(self.reader.terms())).exists:
+            yield from self._admin.rekey(None, self.reader.terms())
 
     def close(self) -> None:
         """Release the lock, once all calls that were made under it have ended."""
         run_after_abandoned_calls(self._lock.close)
 
     def _encrypt(self, ref: Ref, value: Secret) -> Flow[Secret]:
-        assert self.records.operations is not None
-        return self.records.operations.encrypt(ref, value)
+        assert self.reader.operations is not None
+        return self.reader.operations.encrypt(ref, value)
 
     def _put(self, journal: Journal[Item], name: str, raw: bytes) -> Flow[Any]:
-        self.changed.add(journal.identity)
-        return self._vault.set(Ref(SERVICE, name), Secret(raw), self.records.terms(), Options())
+        self.changed_ids.add(journal.identity)
+        return self._vault.set(Ref(JOURNAL_SERVICE, name), Secret(raw), self.reader.terms(), Options())

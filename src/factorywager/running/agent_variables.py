@@ -17,7 +17,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from ..errors import CorruptError
-from ..model.settings import BROKER_ENV, WITHHELD
+from ..model.settings import BROKER_ENV, WITHHELD_VARIABLE
 from ..system.proc_stat import read_proc_stat
 
 _MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
@@ -48,7 +48,7 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
         CorruptError: `BROKER_ENV` was not set by `fw agent run`.
     """
     from ..model.agent_variables import FORWARDED_VARIABLES, is_store_variable
-    from ..system.bus.address import find_user_runtime
+    from ..system.bus.address import find_user_runtime_dir
 
     if agent.get("HOME") != os.environ.get("HOME") and "HOME" in agent and "HOME" in os.environ:
         agent = {}  # agents keep HOME, so the caller has chosen a separate environment
@@ -60,8 +60,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
             os.environ[name] = value
     if private and not values:  # behind the broker, only the broker needs the store
         os.environ.update({name: agent[name] for name in private})
-        os.environ[WITHHELD] = ",".join(private)
-    if (runtime := find_user_runtime()) is not None:  # the server's own command may need the bus too
+        os.environ[WITHHELD_VARIABLE] = ",".join(private)
+    if (runtime := find_user_runtime_dir()) is not None:  # the server's own command may need the bus too
         os.environ["XDG_RUNTIME_DIR"] = runtime
     return [name for name in names if name not in os.environ]
 

@@ -22,7 +22,7 @@ from ..system.http_network import matches_no_proxy, parse_proxy_url
 BROKER_HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
 OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw agent run`"
 # Where the images of Docker Hub are (distribution's reference/normalize.go, and `dockerRegistry` in containers/image)
-_HUB: Final = {"docker.io": "registry-1.docker.io", "index.docker.io": "registry-1.docker.io"}
+_DOCKER_HUB_ALIASES: Final = {"docker.io": "registry-1.docker.io", "index.docker.io": "registry-1.docker.io"}
 
 
 def request_placeholder(
@@ -54,7 +54,7 @@ def request_placeholder(
             f"cannot use these credentials: NO_PROXY makes requests to {host} bypass the broker",
             hint=f"remove {host} from NO_PROXY, then restart `fw agent run`",
         )
-    client = HttpClient(authorities=environment.get("SSL_CERT_FILE"), proxy=parse_proxy_url(address, BROKER))
+    client = HttpClient(ca_certs=environment.get("SSL_CERT_FILE"), proxy=parse_proxy_url(address, BROKER))
     body = json.dumps({"name": name, "server": server, "value": value.decode("latin-1")}).encode()
     try:
         reply = yield HttpRequest(client, "POST", f"https://{BROKER_HOST}/", deadline, body=body)
@@ -78,4 +78,4 @@ def parse_server(place: str) -> str:
             f"the broker can only send credentials to HTTPS servers, not to {strip_login(place)}",
             hint=OUTSIDE_BROKER_HINT,
         )
-    return _HUB.get(server, server)
+    return _DOCKER_HUB_ALIASES.get(server, server)

@@ -43,20 +43,20 @@ class ChildEnvironment(NamedTuple):
 
     Attributes:
         environment: all variables.
-        secret: the values that are secrets, by the variables that hold them.
+        secret_values: the values that are secrets, by the variables that hold them.
         file_literals: the variables that were set from a dotenv file.
         unresolved: the variables whose references were not followed (`EnvironmentRequest.resolvable`).
         spellings: the names in their original case, for Windows; see `respell_names`.
     """
 
     environment: dict[bytes, bytes]
-    secret: Mapping[bytes, bytes]
+    secret_values: Mapping[bytes, bytes]
     file_literals: Mapping[bytes, bytes]
     unresolved: Sequence[bytes] = ()
     spellings: Sequence[str] = ()
 
     def __repr__(self) -> str:
-        return f"ChildEnvironment({len(self.environment)} variables, {len(self.secret)} of them secret)"
+        return f"ChildEnvironment({len(self.environment)} variables, {len(self.secret_values)} of them secret)"
 
 
 def prepare_environment(
@@ -100,7 +100,7 @@ def prepare_environment(
     outer = {name: value for name, value in parent.items() if name not in written and name not in declared}
     wanted = find_references(outer, "the environment", whole=False)
     wanted |= find_references(written, "the env file")
-    known = () if project is None else project.known
+    known = () if project is None else project.known_names
     hidden = _list_withheld(request, {*wanted, *written, *declared, *known}, parent)
     unresolved = []
     if request.resolvable is not None:
@@ -114,7 +114,7 @@ def prepare_environment(
     secret = dict(found)
     if project is not None:
         variables_to_set.update(project.values)
-        secret.update(project.secret)
+        secret.update(project.secret_values)
         hidden -= project.values.keys()
         hidden |= set(project.withheld)
         spellings += project.spellings

@@ -26,35 +26,35 @@ class DeclaredValues(NamedTuple):
     Attributes:
         values: the variables' values.
         files: the values that are delivered as files.
-        secret: the variables whose values are secrets, those of files included.
+        secret_values: the variables whose values are secrets, those of files included.
         withheld: the variables that the program may not see.
-        known: the declarations that were looked for, and the variables that hold files' paths.
-        overriding: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
+        known_names: the declarations that were looked for, and the variables that hold files' paths.
+        dotenv_overrides: the values that override a dotenv file, because no ``[dotenv]`` table governs them.
         is_imported: whether a ``[dotenv]`` table governs any variable, so that dotenv files supply values too.
         settings: the non-secret variables of its dotenv files, unless the program's own loader sets them.
         spellings: the names as the project has them; see `respell_names`.
         choice, services: for the delivery record; see `delivery_record.describe_choice` and `DotenvDelivery.services`.
-        replaced: inherited variables that an earlier `fw` set, and that must be removed.
+        stale_names: inherited variables that an earlier `fw` set, and that must be removed.
     """
 
     values: Mapping[bytes, bytes]
     files: Sequence[tuple[DeliveryFile, bytes]]
-    secret: Mapping[bytes, bytes]
+    secret_values: Mapping[bytes, bytes]
     withheld: Sequence[bytes]
-    known: Collection[bytes] = ()
-    overriding: Mapping[bytes, bytes] = {}
+    known_names: Collection[bytes] = ()
+    dotenv_overrides: Mapping[bytes, bytes] = {}
     is_imported: bool = False
     settings: Mapping[bytes, bytes] = {}
     spellings: Sequence[str] = ()
     choice: str = ""
     services: Mapping[str, str] = {}
-    replaced: Sequence[str] = ()
+    stale_names: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"Declared({len(self.values)} values, {len(self.files)} files, {len(self.withheld)} withheld)"
 
 
-def match_declared(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
+def match_declared_case(names: Sequence[str], manifest: Manifest) -> Sequence[str]:
     """Names that the user typed; on Windows, in the case that the manifest has."""
     if os.name != "nt":
         return names
@@ -150,7 +150,7 @@ def resolve_declared(
     if delivery is None:
         choice = resolver.describe_choice()
         return DeclaredValues(
-            values, files, secret, hidden, known, values, spellings=spellings, choice=choice, replaced=replaced
+            values, files, secret, hidden, known, values, spellings=spellings, choice=choice, stale_names=replaced
         )
     texts = {name: os.fsdecode(raw) for name in outcomes if (raw := values.get(encode_name(name))) is not None}
     yield from delivery.compute_variables(texts)
@@ -160,14 +160,18 @@ def resolve_declared(
         files,
         secret | _encode(delivery.list_secrets_to_mask(taken=outcomes)),
         [*hidden, *map(encode_name, delivery.unset)],
-        {*known, *map(encode_name, delivery.known)},
-        {encode_name(name): values[encode_name(name)] for name in texts if name not in resolver.dotenv.by_name},
-        is_imported=bool(resolver.dotenv.by_name),
+        {*known, *map(encode_name, delivery.declared_elsewhere)},
+        {
+            encode_name(name): values[encode_name(name)]
+            for name in texts
+            if name not in resolver.dotenv.layout_by_variable
+        },
+        is_imported=bool(resolver.dotenv.layout_by_variable),
         settings=_encode(settings),
         spellings=[*settings, *spellings, *delivery.variables],
         choice=resolver.describe_choice(delivery.modes),
         services=delivery.services,
-        replaced=replaced,
+        stale_names=replaced,
     )
 
 

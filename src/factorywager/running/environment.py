@@ -12,7 +12,7 @@ import sys
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ..model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD
+from ..model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD_VARIABLE
 
 # Variables that programs need to run at all, and others that reveal no secret (POSIX, 8.3; the XDG base directories).
 _BASIC_VARIABLES: Final = frozenset(
@@ -24,7 +24,7 @@ _BASIC_VARIABLES: Final = frozenset(
 )
 
 # Variables in which other tools keep their changes to an environment, with values, each in an encoding of its own.
-_STASHES: Final = (
+_ENV_SNAPSHOT_VARIABLES: Final = (
     b"DIRENV_DIFF",
     b"__MISE_DIFF",
     b"__MISE_SESSION",
@@ -39,7 +39,7 @@ _MIN_VALUE_BYTES: Final = (
 _MAX_STASH_BYTES: Final = 1 << 24  # bytes, unpacked
 
 _PREFIX: Final = PREFIX.encode()
-_PUBLIC: Final = frozenset(
+_PUBLIC_FW_VARIABLES: Final = frozenset(
     [BROKER.encode(), BROKER_ENV.encode(), *(setting.variable.encode() for setting in SETTINGS if setting.public)]
 )
 
@@ -52,7 +52,7 @@ def read_own_environment() -> Mapping[bytes, bytes]:
         return os.environb
 
 
-def may_be_filtered(parent: int) -> bool:
+def may_be_filtered_by_agent(parent: int) -> bool:
     """Whether the parent process runs behind the broker, or is an agent that has started us as an MCP server."""
     try:
         with open(f"/proc/{parent}/environ", "rb") as file:
@@ -101,12 +101,12 @@ def build_environment(
         inherit: whether the program gets the caller's environment; without that, only what every program needs.
     """
     variables = {name: value for name, value in parent.items() if _is_passed_on(name) and (inherit or _is_basic(name))}
-    for name in parent.get(WITHHELD.encode(), b"").split(b","):
+    for name in parent.get(WITHHELD_VARIABLE.encode(), b"").split(b","):
         variables.pop(name, None)
     variables.update(given)
     for name in withheld:
         variables.pop(name, None)
-    stashes = [name for name in _STASHES if name in variables and name not in given]
+    stashes = [name for name in _ENV_SNAPSHOT_VARIABLES if name in variables and name not in given]
     if stashes:
         names = {*given, *withheld}
         values = {
@@ -122,7 +122,7 @@ def build_environment(
 
 def _is_passed_on(name: bytes) -> bool:
     """Whether a variable of the caller's is none of this program's own, or a public one."""
-    return not name.startswith(_PREFIX) or name in _PUBLIC
+    return not name.startswith(_PREFIX) or name in _PUBLIC_FW_VARIABLES
 
 
 def _is_basic(name: bytes) -> bool:

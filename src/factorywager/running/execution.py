@@ -18,7 +18,7 @@ def execute_plan(plan: RunPlan, resources: RunResources) -> int:
     if resources.leases is not None and not resources.leases.leases:
         resources.end_leases()
     has_work_left = (
-        resources.may_replan or resources.value_files is not None or resources.request.contain or plan.masks_output
+        resources.may_replan or resources.value_files is not None or resources.request.is_sandboxed or plan.masks_output
     )
     replaces_process = not (sys.platform == "win32" or has_work_left)
     try:
@@ -27,11 +27,11 @@ def execute_plan(plan: RunPlan, resources: RunResources) -> int:
             session.close()
         if replaces_process:
             if resources.npm_files is not None:
-                resources.npm_files.hand_over()
+                resources.npm_files.make_inheritable()
             session.exec_program(program, inherits_files=resources.npm_files is not None)
         return _supervise(plan, program, resources)
     except NotStartedError as error:
-        session.output.failure(str(error), error.hint)
+        session.output.write_error_text(str(error), error.hint)
         return error.status
 
 
@@ -43,7 +43,7 @@ def _supervise(plan: RunPlan, program: Program, resources: RunResources) -> int:
     if resources.leases is not None:
         resources.leases.begin()
     if resources.watch is not None:
-        resources.watch.begin(plan.command_input)
+        resources.watch.start_polling(plan.command_input)
     command = SupervisedCommand(resources, masks_output=plan.masks_output)
     supervisor, status = command.run(program, plan.command_input)
     resources.close_files()

@@ -37,7 +37,7 @@ class OutputMasking:
     def __init__(self, prepared: ChildEnvironment, mask: str | None = None) -> None:
         values = {
             **{name: value for name, value in prepared.file_literals.items() if looks_secret(name, value)},
-            **prepared.secret,
+            **prepared.secret_values,
         }
         named = respell_names(values, prepared.spellings)
         self._values = {name.decode(errors="backslashreplace"): value for name, value in named.items()}
@@ -53,7 +53,7 @@ class OutputMasking:
         return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
 
     @property
-    def advice(self) -> str | None:
+    def slowness_note(self) -> str | None:
         """A note on how slow masking is without the `scan` extra; ``None`` if installed or not needed."""
         if len(self._values) <= _MAX_WITHOUT_ENGINE or find_spec("hyperscan") is not None:
             return None

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import AccessDeniedError, BestPracticeWarning, DeadlineError, PlatformError, warn
 from ..flow import Deadline, Flow
 from ..model.home import user_home
-from ..model.ref import HELPERS
+from ..model.ref import HELPERS_SERVICE
 from ..model.reference import parse
 from ..system.files.exchange import read_if_exists
 from ..system.files.reading import FileKind
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
     from ..operations import Operations
     from ..system.supervision.files import MemoryFiles
 
-_KIND: Final = FileKind("an npm configuration file", 1 << 20)
-_SETTING: Final = b"npm_config_"
-_LOGIN: Final = b"npm_config_//"
-_GLOBAL: Final = b"npm_config_globalconfig"
+_NPMRC_FILE: Final = FileKind("an npm configuration file", 1 << 20)
+_SETTING_PREFIX: Final = b"npm_config_"
+_LOGIN_PREFIX: Final = b"npm_config_//"
+_GLOBAL_CONFIG_VARIABLE: Final = b"npm_config_globalconfig"
 _NPM_TIMEOUT: Final = 10.0  # seconds for npm to tell where a file is
 _QUIET: Final = {"npm_config_update_notifier": "false", "npm_config_logs_max": "0"}
 
@@ -67,8 +67,8 @@ def find_unneeded_logins(
     if not variables or _uses_registry(argv):
         return {}
     refs = {name.decode(): parse(reference.decode()).ref for name, reference in variables.items()}
-    protected = yield from operations.find_protected(HELPERS, [ref.name for ref in refs.values()])
-    return {name: ref.name for name, ref in refs.items() if ref.service == HELPERS and ref.name in protected}
+    protected = yield from operations.find_protected(HELPERS_SERVICE, [ref.name for ref in refs.values()])
+    return {name: ref.name for name, ref in refs.items() if ref.service == HELPERS_SERVICE and ref.name in protected}
 
 
 def _uses_registry(argv: Sequence[str]) -> bool:
@@ -86,7 +86,7 @@ def _uses_registry(argv: Sequence[str]) -> bool:
 def _read_text(path: str) -> str:
     if not os.path.isfile(path):  # a pipe can be read only once, and that is npm's
         return ""
-    return (read_if_exists(path, _KIND) or b"").decode("utf-8", "replace")
+    return (read_if_exists(path, _NPMRC_FILE) or b"").decode("utf-8", "replace")
 
 
 def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironment]:
@@ -95,8 +95,8 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
 
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
-    for name in [each for each in prepared.secret if each.startswith(_LOGIN)]:
-        registry, _, key = name.removeprefix(_LOGIN).decode().rpartition(":")
+    for name in [each for each in prepared.secret_values if each.startswith(_LOGIN_PREFIX)]:
+        registry, _, key = name.removeprefix(_LOGIN_PREFIX).decode().rpartition(":")
         is_encoded = key != "_authToken"  # npm sends the others as Basic, and the broker replaces what is encoded there
         value = environment.pop(name)
         try:
@@ -108,8 +108,8 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
             warn(f"cannot pass npm its credentials for {registry}: {error}", BestPracticeWarning)
         else:
             environment[name] = b64encode(placeholder) if is_encoded else placeholder
-    secret = {name: value for name, value in prepared.secret.items() if not name.startswith(_LOGIN)}
-    return prepared._replace(environment=environment, secret=secret)
+    secret = {name: value for name, value in prepared.secret_values.items() if not name.startswith(_LOGIN_PREFIX)}
+    return prepared._replace(environment=environment, secret_values=secret)
 
 
 def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes | None]:
@@ -120,7 +120,7 @@ def build_global_npmrc(program: str, prepared: ChildEnvironment) -> Flow[bytes |
     Args:
         program: npm, or what is installed beside it.
     """
-    logins = {name: value for name, value in prepared.environment.items() if name.startswith(_LOGIN)}
+    logins = {name: value for name, value in prepared.environment.items() if name.startswith(_LOGIN_PREFIX)}
     if not logins or not hasattr(os, "memfd_create"):
         return None
     path = yield from _find_global_path(program, prepared)
@@ -141,7 +141,7 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
     environment = {
         os.fsdecode(name): os.fsdecode(value)
         for name, value in prepared.environment.items()
-        if name not in prepared.secret
+        if name not in prepared.secret_values
     }
     program_directory = os.path.dirname(os.path.abspath(program)) if "/" in program else ""
     directories = filter(None, (program_directory, environment.get("PATH")))
@@ -157,7 +157,7 @@ def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
     from ..formats.npmrc import quote_npmrc_value
 
     for name, value in logins.items():
-        yield f"{name.removeprefix(_SETTING).decode()}={quote_npmrc_value(value.decode())}\n"
+        yield f"{name.removeprefix(_SETTING_PREFIX).decode()}={quote_npmrc_value(value.decode())}\n"
 
 
 def serve_global_npmrc(
@@ -176,7 +176,7 @@ def serve_global_npmrc(
         path = files.put("npmrc", text, 0o600)
         is_pnpm = os.path.basename(program).startswith("pnp")
         for name in [*environment]:
-            if name.lower() == _GLOBAL or (name.startswith(_LOGIN) and not is_pnpm):
+            if name.lower() == _GLOBAL_CONFIG_VARIABLE or (name.startswith(_LOGIN_PREFIX) and not is_pnpm):
                 del environment[name]
-        environment[_GLOBAL] = os.fsencode(path)
+        environment[_GLOBAL_CONFIG_VARIABLE] = os.fsencode(path)
     return files

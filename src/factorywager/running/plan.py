@@ -32,18 +32,18 @@ class CommandInput(NamedTuple):
     """The command's arguments, environment and files.  Equal inputs need no restart.
 
     Attributes:
-        prepared: its environment.
+        child_env: its environment.
         npmrc: the contents of npm's global configuration file, with the credentials; ``None`` if not needed.
     """
 
     argv: Sequence[str]
-    prepared: ChildEnvironment
+    child_env: ChildEnvironment
     files: Sequence[tuple[DeliveryFile, bytes]]
     npmrc: bytes | None = None
     origins: Mapping[bytes, VariableOrigin] = {}  # for the record
 
     def __repr__(self) -> str:
-        return f"CommandInput({self.prepared!r}, {len(self.files)} files)"
+        return f"CommandInput({self.child_env!r}, {len(self.files)} files)"
 
 
 class RunPlan(NamedTuple):
@@ -52,19 +52,19 @@ class RunPlan(NamedTuple):
     Attributes:
         masks_output: whether secrets are hidden in the command's output.
         is_empty: whether the command gets nothing, and the user has not been told why.
-        overriding: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
+        dotenv_overrides: the values of a manifest without ``[dotenv]``, which override those of a ``.env`` file.
         advice: warnings about dotenv files, shown on every run at a terminal, and otherwise once per directory.
-        mentions: notices that are shown once per directory.
+        one_time_notices: notices that are shown once per directory.
     """
 
     command_input: CommandInput
     masks_output: bool
     project: Project | None
     is_empty: bool
-    overriding: Mapping[bytes, bytes]
+    dotenv_overrides: Mapping[bytes, bytes]
     warnings: Sequence[str]
     advice: Sequence[str]
-    mentions: Sequence[str] = ()
+    one_time_notices: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"RunPlan({self.command_input!r})"
@@ -89,13 +89,13 @@ def build_plan(resources: RunResources) -> RunPlan:
     request, broker = resources.request, resources.broker
     command = _find_command(resources)
     parent, warnings, advice, mentions = read_own_environment(), list[str](), list[str](), list[str]()
-    if broker is not None and not request.contain:  # no server outside can be reached from there
+    if broker is not None and not request.is_sandboxed:  # no server outside can be reached from there
         from .shared_servers import reject_server_commands
 
         reject_server_commands(command.argv)
     is_brokered = BROKER.encode() in parent  # the placeholders are there already
     unlocker = resources.session.unlocker
-    unlocker.announce(lambda: _list_referred(resources, command, parent))
+    unlocker.expect_refs(lambda: _list_referenced_refs(resources, command, parent))
     declared = None if is_brokered else _find_declared(resources, command, warnings, advice, mentions)
     tracker = OriginTracker(command.project, resources.session.settings, declared)
     kept = [*request.excluded_names, *(() if broker is None else broker.revealed_names)]
@@ -114,12 +114,14 @@ def build_plan(resources: RunResources) -> RunPlan:
         selected = {PROFILE.variable.encode(): os.fsencode(profile)}  # the agent's `fw agent mcp` must use it too
         prepared = prepared._replace(environment={**prepared.environment, **selected})
     if any(b"op://" in value for value in prepared.environment.values()):
-        warnings += _check_op(prepared, command.argv, request.env_file, () if declared is None else declared.known)
+        warnings += _check_op_references(
+            prepared, command.argv, request.env_file, () if declared is None else declared.known_names
+        )
     is_chosen = request.env_file or request.only or request.excluded_names or command.scope
-    has_values = prepared.secret or (
+    has_values = prepared.secret_values or (
         declared is not None and (declared.values or declared.files or declared.is_imported)
     )
-    overriding = {} if declared is None or broker is not None else declared.overriding
+    overriding = {} if declared is None or broker is not None else declared.dotenv_overrides
     origins = tracker.find_origins(prepared, has_unlocked=bool(unlocker.keys)) if broker is None else {}
     return RunPlan(
         CommandInput(command.argv, prepared, () if declared is None else declared.files, npmrc, origins),
@@ -133,7 +135,9 @@ def build_plan(resources: RunResources) -> RunPlan:
     )
 
 
-def _list_referred(resources: RunResources, command: _ResolvedCommand, parent: Mapping[bytes, bytes]) -> Iterator[Ref]:
+def _list_referenced_refs(
+    resources: RunResources, command: _ResolvedCommand, parent: Mapping[bytes, bytes]
+) -> Iterator[Ref]:
     """Yield the entries that `prepare_environment` will resolve, so an earlier prompt can name them."""
     from ..formats.dotenv import read_values
     from ..system.files.reading import read_regular_file
@@ -174,15 +178,15 @@ def _find_command(resources: RunResources) -> _ResolvedCommand:
         if needed:
             raise
         return _ResolvedCommand(words)
-    resources.watched = [*project.present, *project.absent, *project.source_files]
+    resources.watched_paths = [*project.existing_paths, *project.missing_paths, *project.source_files]
     return (
         _ResolvedCommand(words, project, request.scope)
         if command_name is None
-        else _find_named(resources, project, command_name)
+        else _find_manifest_command(resources, project, command_name)
     )
 
 
-def _find_named(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
+def _find_manifest_command(resources: RunResources, project: Project, name: str) -> _ResolvedCommand:
     """Take a command from the manifest, once its user has allowed that."""
     from ..project.trust import Trust
 
@@ -200,9 +204,9 @@ def _find_named(resources: RunResources, project: Project, name: str) -> _Resolv
     if profile and not session.settings.profiles:
         project = current.load_project(session, [profile])
     trust = Trust()
-    resources.watched = [
-        *project.present,
-        *project.absent,
+    resources.watched_paths = [
+        *project.existing_paths,
+        *project.missing_paths,
         *project.source_files,
         *filter(None, [trust.locate_record(project)]),
     ]
@@ -228,11 +232,14 @@ def _find_declared(
     project = command.project
     if project is None:
         return None
-    from .declared import match_declared, resolve_declared, select_declared
+    from .declared import match_declared_case, resolve_declared, select_declared
 
     session, request, broker = resources.session, resources.request, resources.broker
     manifest = project.manifest
-    only, excluded_names = match_declared(request.only, manifest), match_declared(request.excluded_names, manifest)
+    only, excluded_names = (
+        match_declared_case(request.only, manifest),
+        match_declared_case(request.excluded_names, manifest),
+    )
     names = select_declared(manifest, command.scope, only, excluded_names, "run" if broker is None else "broker")
     if broker is not None:
         names = broker.select_variables(project, names)
@@ -258,7 +265,7 @@ def _find_declared(
             may_edit=broker is None,  # a placeholder does not show whether a reference can deliver the value
         )
     try:
-        may_ask = resources.has_answers or (session.at_terminal and manifest.may_prompt)
+        may_ask = resources.has_answers or (session.can_prompt_at_terminal and manifest.may_prompt)
         find = resolve_declared if broker is None else broker.resolve_declared
         found = session.run(find(resolver, names, ask=may_ask, imported=imported))
         if found.files:
@@ -266,8 +273,8 @@ def _find_declared(
         return found if command.scope is None else found._replace(settings={})
     finally:
         if imported is not None:
-            resources.watched += [path for layout in resolver.dotenv.layouts for path in layout.watched]
-            resources.watched += resolver.dotenv.watched
+            resources.watched_paths += [path for layout in resolver.dotenv.layouts for path in layout.watched]
+            resources.watched_paths += resolver.dotenv.watched
         resolver.close()
 
 
@@ -288,7 +295,7 @@ def _check_dotenv_references(parent: Mapping[bytes, bytes]) -> list[str]:
     )
 
 
-def _check_op(
+def _check_op_references(
     prepared: ChildEnvironment, argv: Sequence[str], files: Sequence[str], declared: Collection[bytes]
 ) -> list[str]:
     """The warning about 1Password references that the command inherits.  The resolver warns of declared ones."""
@@ -348,6 +355,6 @@ def _prepare(
 
     if wanted.resolvable is not None:
         prepared = session.run(replace_with_placeholders(prepared))
-    if resources.request.contain:  # the file's path would lead nowhere there
+    if resources.request.is_sandboxed:  # the file's path would lead nowhere there
         return prepared, None
     return prepared, session.run(build_global_npmrc(argv[0], prepared))

@@ -6,8 +6,8 @@ import os
 from typing import TYPE_CHECKING
 
 from ..model.reference import SCHEME
-from ..model.settings import DELIVERED, HOOK_STATE
-from ..project.delivery_record import DECLARED, EXTENDED_VARIABLES, GIVEN, SETTING, VariableOrigin
+from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
+from ..project.delivery_record import EXTENDED_VARIABLES, KIND_DECLARED, KIND_EXPLICIT, KIND_SETTING, VariableOrigin
 from .environment import encode_name, read_own_environment
 
 if TYPE_CHECKING:
@@ -25,11 +25,11 @@ class OriginTracker:
     def __init__(self, project: Project | None, settings: Settings | None, declared: DeclaredValues | None) -> None:
         self._service = "" if project is None else project.manifest.service
         self._declared = declared
-        self._before = None
-        if DELIVERED in os.environ or HOOK_STATE in os.environ:
+        self._inherited = None
+        if DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ:
             from ..project.inheritance import InheritedEnvironment
 
-            self._before = InheritedEnvironment(os.environ, project, settings)
+            self._inherited = InheritedEnvironment(os.environ, project, settings)
 
     def remove_replaced(
         self, parent: Mapping[bytes, bytes], kept: Collection[str], *, everything: bool
@@ -39,39 +39,42 @@ class OriginTracker:
         Args:
             everything: whether to remove all other delivered values too, as the broker must.
         """
-        if (inherited := self._before) is None or self._declared is None:
+        if (inherited := self._inherited) is None or self._declared is None:
             return parent
-        settings = [name for name in inherited.replaceable if inherited.origins[name][0] == SETTING]
+        settings = [name for name in inherited.replaceable if inherited.origins[name][0] == KIND_SETTING]
         environment = dict(parent)
-        for name in {*(inherited.origins if everything else ()), *settings, *self._declared.replaced}:
-            if name not in kept or name in self._declared.replaced:
+        for name in {*(inherited.origins if everything else ()), *settings, *self._declared.stale_names}:
+            if name not in kept or name in self._declared.stale_names:
                 environment.pop(encode_name(name), None)
-                if name in inherited.own and name in inherited.replaceable:  # its value before the shell hook ran
-                    environment[encode_name(name)] = os.fsencode(inherited.own[name])
+                if (
+                    name in inherited.caller_variables and name in inherited.replaceable
+                ):  # its value before the shell hook ran
+                    environment[encode_name(name)] = os.fsencode(inherited.caller_variables[name])
         return environment
 
     def find_origins(self, prepared: ChildEnvironment, *, has_unlocked: bool = False) -> dict[bytes, VariableOrigin]:
         """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
-        variables, declared, inherited, service = prepared.environment, self._declared, self._before, self._service
+        variables, declared, inherited, service = prepared.environment, self._declared, self._inherited, self._service
         when = 0 if has_unlocked or inherited is not None else 1  # only protected values need the time, which varies
         fresh: dict[bytes, VariableOrigin] = {}
         if declared is not None:
-            fresh = dict.fromkeys(declared.values, (DECLARED, service, declared.choice, when))
+            fresh = dict.fromkeys(declared.values, (KIND_DECLARED, service, declared.choice, when))
             fresh |= {
-                encode_name(name): (DECLARED, each, declared.choice, when) for name, each in declared.services.items()
+                encode_name(name): (KIND_DECLARED, each, declared.choice, when)
+                for name, each in declared.services.items()
             }
             fresh |= {
-                name: (SETTING, service, declared.choice, when)
+                name: (KIND_SETTING, service, declared.choice, when)
                 for name, value in declared.settings.items()
                 if variables.get(name) == value
             }
-        given_origin: VariableOrigin = (GIVEN, service, "", 1)
-        origins = dict.fromkeys((*prepared.file_literals, *prepared.secret), given_origin) | fresh
+        given_origin: VariableOrigin = (KIND_EXPLICIT, service, "", 1)
+        origins = dict.fromkeys((*prepared.file_literals, *prepared.secret_values), given_origin) | fresh
         parent = read_own_environment()
         caller_variables = (
             parent
             if inherited is None
-            else {encode_name(name): os.fsencode(text) for name, text in inherited.own.items()}
+            else {encode_name(name): os.fsencode(text) for name, text in inherited.caller_variables.items()}
         )
         for name in origins.keys() & caller_variables.keys():
             if caller_variables[name] == variables.get(name):
@@ -87,6 +90,7 @@ class OriginTracker:
             origins.pop(name, None)
         if declared is not None:
             origins |= {
-                encode_name(file.variable): (DECLARED, service, declared.choice, when) for file, _ in declared.files
+                encode_name(file.variable): (KIND_DECLARED, service, declared.choice, when)
+                for file, _ in declared.files
             }
         return origins

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
-from ..model.wsl import is_wsl, share_with_windows
-from ..project.delivery_record import write_record
+from ..model.wsl import build_wslenv, is_wsl
+from ..project.delivery_record import encode_delivery_record
 from ..system.launch import Program
 from .environment import encode_name, respell_names
 
@@ -44,8 +44,8 @@ class RunRequest(NamedTuple):
     masks_output: bool
     mask_with: str | None
     mask_report: bool
-    contain: bool
-    files: str
+    is_sandboxed: bool
+    file_backing: str
 
 
 class RunBroker(Protocol):
@@ -80,7 +80,7 @@ class RunResources:
         show_text: shows masked output at the Windows console behind a descriptor.
 
     Attributes:
-        watched: the files that the last plan was made from.
+        watched_paths: the files that the last plan was made from.
     """
 
     def __init__(
@@ -100,7 +100,7 @@ class RunResources:
         self.leases: LeaseRenewal | None = None
         self.value_files: ValueFiles | None = None
         self.npm_files: MemoryFiles | None = None
-        self.watched: list[str] = []
+        self.watched_paths: list[str] = []
         self.show_text = show_text
         self._confirm_disk = confirm_disk
         self._plan = plan
@@ -155,17 +155,17 @@ class RunResources:
             parse_signal("SIGTERM" if os.name == "nt" else signal),  # Windows terminates the command instead
             restarts=mode == "restart",
             reload=replan,
-            paths=lambda: [*self.watched, *self.request.env_file],
+            paths=lambda: [*self.watched_paths, *self.request.env_file],
             report=self.session.output.warning,
         )
-        self.watch.start()
+        self.watch.subscribe()
 
     def open_for_declarations(self, manifest: Manifest, names: Sequence[str]) -> None:
         """Open what these declarations need, before their values are read."""
         variables = [file.variable for name in names if (file := manifest.declarations[name].file)]
         if self.value_files is None and variables and os.name != "nt":  # Unix forks, which must precede the values
-            needs_name = self.request.files == "folder" or _may_be_windows_program(self.request.command[0])
-            if needs_name or self.request.contain or not hasattr(os, "memfd_create"):
+            needs_name = self.request.file_backing == "folder" or _may_be_windows_program(self.request.command[0])
+            if needs_name or self.request.is_sandboxed or not hasattr(os, "memfd_create"):
                 self.open_folder(variables)
             else:
                 from ..system.supervision.files import MemoryFiles
@@ -191,9 +191,9 @@ class RunResources:
     def make_program(self, command_input: CommandInput, *, will_exec: bool = False) -> Program:
         """Write the command's files, and return the program that names them."""
         paths = self._write_files(command_input.files)
-        environment = {**command_input.prepared.environment, **paths}
-        environment |= write_record(environment, command_input.origins)
-        if is_wsl() and not self.request.contain:
+        environment = {**command_input.child_env.environment, **paths}
+        environment |= encode_delivery_record(environment, command_input.origins)
+        if is_wsl() and not self.request.is_sandboxed:
             environment |= _share_with_windows(command_input, environment, paths)
         if command_input.npmrc is not None:
             from .npm_credentials import serve_global_npmrc
@@ -201,7 +201,7 @@ class RunResources:
             self.npm_files = serve_global_npmrc(
                 command_input.argv[0], environment, command_input.npmrc, self.npm_files, inherited=will_exec
             )
-        environment = respell_names(environment, command_input.prepared.spellings)
+        environment = respell_names(environment, command_input.child_env.spellings)
         program = Program([os.fsencode(word) for word in command_input.argv], environment)
         if self.broker is None:
             return program
@@ -267,11 +267,11 @@ def _share_with_windows(
     command_input: CommandInput, environment: Mapping[bytes, bytes], paths: Mapping[bytes, bytes]
 ) -> dict[bytes, bytes]:
     """``WSLENV`` for what the command is given, and for the caller's own values of the project's variables."""
-    prepared = command_input.prepared
+    prepared = command_input.child_env
     names = [
-        *map(os.fsdecode, (*command_input.origins, *prepared.secret, *prepared.file_literals)),
+        *map(os.fsdecode, (*command_input.origins, *prepared.secret_values, *prepared.file_literals)),
         *prepared.spellings,
     ]
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
-    shared = share_with_windows(texts, names, [*map(os.fsdecode, paths)])
+    shared = build_wslenv(texts, names, [*map(os.fsdecode, paths)])
     return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}

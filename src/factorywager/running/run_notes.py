@@ -26,12 +26,14 @@ def warn_of_no_values(output: Output, project: Project | None) -> None:
     A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.
     """
     text = _explain_no_values(project)
-    has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _FILES))
-    if (is_started_at_terminal() and not has_file) or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+    has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _DOTENV_FILES))
+    if (is_started_at_terminal() and not has_file) or is_new_notice(
+        f"{get_current_directory()}: {text}", mark_seen=True
+    ):
         (output.note if has_broker_address() else output.warning)(text)
 
 
-_APPS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
+_APP_DOTENV_GLOBS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
 
 
 def _explain_no_values(project: Project | None) -> str:
@@ -53,7 +55,7 @@ def _explain_no_values(project: Project | None) -> str:
     file = next(filter(os.path.isfile, (".env", ".env.local")), None)
     if file is not None:
         advice = f"run `fw import` to import the secrets in {file}"
-    elif apps := [path for pattern in _APPS for path in glob(pattern)]:
+    elif apps := [path for pattern in _APP_DOTENV_GLOBS for path in glob(pattern)]:
         app = os.path.dirname(min(apps))
         is_home = os.path.realpath(os.curdir) == os.path.realpath(user_home() or os.sep)
         if not is_home and any(map(os.path.exists, (".git", "package.json"))):
@@ -67,13 +69,13 @@ def _explain_no_values(project: Project | None) -> str:
 
 def warn_once(output: Output, text: str) -> None:
     """Warn a person who types `run` each time, and a program that starts others through it once per directory."""
-    if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+    if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
         output.warning(text)
 
 
 def mention_once(output: Output, text: str) -> None:
     """Warn once per directory, of something that may well stay as it is."""
-    if is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+    if is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
         output.warning(text)
 
 
@@ -83,12 +85,12 @@ def is_started_at_terminal() -> bool:
 
 
 _LITERAL_BYTES: Final = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-./:=@_"
-_FILES: Final = (".env", ".env.local")  # which programs read by themselves, and whose values they do not prefer
+_DOTENV_FILES: Final = (".env", ".env.local")  # which programs read by themselves, and whose values they do not prefer
 
 
-def warn_of_other_values(output: Output, variables: Mapping[bytes, bytes]) -> None:
+def warn_of_overridden_values(output: Output, variables: Mapping[bytes, bytes]) -> None:
     """Name the files of the current directory that have other values than a program is given."""
-    for file in _FILES:
+    for file in _DOTENV_FILES:
         try:
             raw = read_regular_file(file, 1 << 20)
         except OSError:
@@ -104,7 +106,7 @@ def warn_of_other_values(output: Output, variables: Mapping[bytes, bytes]) -> No
         names = _find_differing(raw, file, maybe) if maybe else []
         if not names:
             continue
-        command = "fw import" if file == _FILES[0] else f"fw import {file}"
+        command = "fw import" if file == _DOTENV_FILES[0] else f"fw import {file}"
         text = (
             f"{file} has {'a different value' if len(names) == 1 else 'different values'} for {', '.join(names)}, "
             f"which the command will not get; run `{command}` to update the store from the file"

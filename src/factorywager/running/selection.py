@@ -47,7 +47,7 @@ class VariableSelection:
     def read_settings(self, warn: Callable[[str], None], *, unlock: bool = True) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of the settings, and warn of each one that has to be skipped."""
         for layout in () if self._only else self._resolver.dotenv.layouts:
-            base, known = layout.locate(".env"), {*self._resolver.list_settings(), *layout.table.variables}
+            base, known = layout.resolve_path(".env"), {*self._resolver.list_settings(), *layout.table.variables}
             file = None if ".env" in layout.table.files else layout.read_file(base)
             if file is not None and (skipped := [name for name in file.lines if name not in known]):
                 relative_path = os.path.relpath(base)

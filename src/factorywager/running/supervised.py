@@ -42,7 +42,7 @@ class SupervisedCommand:
         """Run the command, and again each time that its values change; returns its last supervisor and its status."""
         previous: tuple[Program, CommandInput] | None = None
         while True:
-            masking = self._create_masking(given.prepared) if self._masks_output else None
+            masking = self._create_masking(given.child_env) if self._masks_output else None
             make_masker = None if masking is None else masking.create_masker
             if sys.platform == "win32":
                 supervisor = Supervisor(program, make_masker, self._watch, self._show)
@@ -53,12 +53,14 @@ class SupervisedCommand:
             except NotStartedError as error:
                 if previous is None:
                     raise
-                self._output.failure(f"{error}; restarting the previous command with its previous values", error.hint)
+                self._output.write_error_text(
+                    f"{error}; restarting the previous command with its previous values", error.hint
+                )
                 (program, given), previous = previous, None
                 continue
             if masking is not None:
                 self._masked_counts.update(masking.masked_counts)
-            if self._watch is None or not supervisor.replaced:
+            if self._watch is None or not supervisor.should_restart:
                 return supervisor, status
             supervisor.relay_in_background()
             previous = program, given
@@ -70,7 +72,7 @@ class SupervisedCommand:
         """Report lost output and masked values, then end as the command did; returns the exit status."""
         lost = supervisor.failures
         for failure in lost:
-            self._output.failure(failure, None)
+            self._output.write_error_text(failure, None)
         if self._options.mask_report:
             self._report()
         if sys.platform != "win32":
@@ -90,8 +92,8 @@ class SupervisedCommand:
         masking = OutputMasking(prepared, self._options.mask_with)
         if masking.unmaskable_names:
             self._output.warning(f"too short to mask: {', '.join(masking.unmaskable_names)}")
-        if masking.advice is not None:
-            self._output.note(masking.advice)
+        if masking.slowness_note is not None:
+            self._output.note(masking.slowness_note)
         return masking
 
     def _report(self) -> None:

@@ -62,7 +62,7 @@ class RunWatch(Generic[T]):
         self._reload = reload
         self._paths = paths
         self._report = report
-        self._noticed = threading.Event()
+        self._check_requested = threading.Event()
         self._closed = threading.Event()
         self._main = threading.get_ident()
         self._files: dict[str, _FileStatus | None] = {}
@@ -72,7 +72,7 @@ class RunWatch(Generic[T]):
         self._last_error = ""
         self._since = 0
 
-    def start(self) -> None:
+    def subscribe(self) -> None:
         """Subscribe to the store's changes, before anything is read from it."""
         self._since = time.time_ns()
         try:
@@ -82,21 +82,21 @@ class RunWatch(Generic[T]):
         else:
             start_background_thread(self._listen_to_store, "watch")
 
-    def begin(self, command_input: T) -> None:
+    def start_polling(self, command_input: T) -> None:
         """Look for changes from now on: the command is about to start with this input."""
         self._latest = self._announced = command_input
         self._files = self._stat_files()
         if any(status is not None and status.changed >= self._since for status in self._files.values()):
-            self._noticed.set()  # it was written while we were reading
+            self._check_requested.set()  # it was written while we were reading
         start_background_thread(self._poll, "watch")
 
     def request_check(self) -> None:
         """Look for changed input soon; may be called on any thread."""
-        self._noticed.set()
+        self._check_requested.set()
 
     def close(self) -> None:
         self._closed.set()
-        self._noticed.set()
+        self._check_requested.set()
         if self._watch is not None:
             self._watch.close()
 
@@ -121,9 +121,9 @@ class RunWatch(Generic[T]):
             try:
                 if self._watch is None:
                     self._watch = run(self._operations.watch(None))
-                    self._noticed.set()  # whatever has happened meanwhile
+                    self._check_requested.set()  # whatever has happened meanwhile
                 run(self._watch.next())
-                self._noticed.set()
+                self._check_requested.set()
             except StoreError:  # it has gone away, and may come back
                 self._watch = None
                 self._closed.wait(_RETRY_DELAY)
@@ -131,7 +131,7 @@ class RunWatch(Generic[T]):
     def _poll(self) -> None:
         retry_at = inf
         while not self._closed.is_set():
-            noticed = self._noticed.wait(_POLL_INTERVAL)
+            noticed = self._check_requested.wait(_POLL_INTERVAL)
             if not noticed and self._stat_files() == self._files and time.monotonic() < retry_at:
                 continue
             self._wait_until_quiet()
@@ -155,9 +155,9 @@ class RunWatch(Generic[T]):
     def _wait_until_quiet(self) -> None:
         """Wait until nothing changes any more."""
         while True:
-            self._noticed.clear()
+            self._check_requested.clear()
             self._files = self._stat_files()
-            if not self._noticed.wait(_DEBOUNCE) and self._stat_files() == self._files:
+            if not self._check_requested.wait(_DEBOUNCE) and self._stat_files() == self._files:
                 return
 
     def _stat_files(self) -> dict[str, _FileStatus | None]:

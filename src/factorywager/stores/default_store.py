@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
 from ..flow import Flow, Lock, blocking, forks
-from ..model.home import default_home, default_home_without_env
+from ..model.home import default_vault_directory, vault_directory_without_env
 from ..model.named_tuple import NamedTuple
 from ..model.settings import Settings
-from .provider import find_keyring_name, is_native
+from .provider import find_keyring_name, is_system_keyring
 from .store import Store, Terms
 
 if TYPE_CHECKING:
@@ -98,9 +98,9 @@ class DefaultStore:
         if self._unsaved is not None:
             record, self._unsaved = self._unsaved, None
             with suppress(FactoryWagerError):  # without a writable home, every process decides for itself
-                _write_record(default_home(self._settings), record)
-                if is_native(record) and sys.platform == "linux" and os.environ.get("HOME"):
-                    _write_plain_records(record)
+                _write_record(default_vault_directory(self._settings), record)
+                if is_system_keyring(record) and sys.platform == "linux" and os.environ.get("HOME"):
+                    _write_records_for_bare_env(record)
 
     def close(self) -> None:
         for store in list(self._opened.values()):
@@ -112,7 +112,7 @@ class DefaultStore:
     def _decide(self, terms: Terms) -> Flow[_Decision]:
         record = _read_record(self._settings)
         if record == VAULT:
-            return _Decision(self._open(vault=True), f"remembered in {locate_record(self._settings)}")
+            return _Decision(self._open(vault=True), f"remembered in {locate_default_store_file(self._settings)}")
         try:
             if not _is_final(record) and _lacks_bus_variables() and (yield from self._uses_vault(record, terms)):
                 raise UnavailableError("no D-Bus session bus found")  # earlier releases kept this job's secrets there
@@ -134,7 +134,7 @@ class DefaultStore:
 
     def _uses_vault(self, record: str | None, terms: Terms) -> Flow[bool]:
         """Whether the vault may have secrets that were stored without naming it. Never prompts."""
-        if is_native(record or "") or not _has_vault(self._settings):
+        if is_system_keyring(record or "") or not _has_vault(self._settings):
             return False
         with suppress(FactoryWagerError, ImportError):  # a vault that cannot be opened is not an empty one
             if record is None:
@@ -148,26 +148,26 @@ def list_used_stores(settings: Settings) -> list[str]:
     return [*keyring, VAULT] if _has_vault(settings) else keyring
 
 
-def is_remembered(settings: Settings) -> bool:
+def is_default_remembered(settings: Settings) -> bool:
     """Return whether the default store is the same for every process, with or without a keyring."""
     return _is_final(_read_record(settings))
 
 
 def remember_keyring(settings: Settings) -> None:
     """Make the keyring the default store, unless one is remembered already."""
-    _write_record(default_home(settings), find_keyring_name())
+    _write_record(default_vault_directory(settings), find_keyring_name())
 
 
-def locate_record(settings: Settings) -> str:
+def locate_default_store_file(settings: Settings) -> str:
     """Return the path of the file that remembers the default store."""
-    return f"{default_home(settings)}{os.sep}{_FILE}"
+    return f"{default_vault_directory(settings)}{os.sep}{_FILE}"
 
 
 def format_default_command(store: str, settings: Settings) -> str:
     """Return the shell command that changes the default store."""
     from ..model.shell import quote_argument
 
-    return f"echo {store} > {quote_argument(locate_record(settings))}"
+    return f"echo {store} > {quote_argument(locate_default_store_file(settings))}"
 
 
 def describe_fallback(reason: str, settings: Settings) -> str:
@@ -175,7 +175,7 @@ def describe_fallback(reason: str, settings: Settings) -> str:
     from .host_environment import detect_host_environments
 
     text = (
-        f"no system keyring is available ({reason}); using the encrypted vault in {default_home(settings)}. "
+        f"no system keyring is available ({reason}); using the encrypted vault in {default_vault_directory(settings)}. "
         "Set FACTORYWAGER_STORE=vault to hide this warning."
     )
     environment = next(iter(detect_host_environments()), None)
@@ -197,20 +197,22 @@ def _make_unreachable_error(error: UnavailableError, settings: Settings) -> Unav
 
 
 def _is_final(record: str | None) -> bool:
-    return record == VAULT or is_native(record or "")
+    return record == VAULT or is_system_keyring(record or "")
 
 
 def _lacks_bus_variables() -> bool:
     if sys.platform != "linux":
         return False
-    from ..system.bus.address import find_user_runtime
+    from ..system.bus.address import find_user_runtime_dir
 
-    return find_user_runtime() is not None
+    return find_user_runtime_dir() is not None
 
 
 def _has_vault(settings: Settings) -> bool:
     try:
-        return any(name.startswith("vault") and name.endswith(".db") for name in os.listdir(default_home(settings)))
+        return any(
+            name.startswith("vault") and name.endswith(".db") for name in os.listdir(default_vault_directory(settings))
+        )
     except (OSError, UnavailableError):
         return False
 
@@ -218,9 +220,9 @@ def _has_vault(settings: Settings) -> bool:
 def _uses_keyring(record: str | None, settings: Settings) -> bool:
     """Without a record, look for the history and undo data that earlier releases kept about a keyring's entries."""
     if record is not None:
-        return record == _BOTH or is_native(record)
+        return record == _BOTH or is_system_keyring(record)
     with suppress(OSError, UnavailableError):
-        home, keyring = default_home(settings), find_keyring_name()
+        home, keyring = default_vault_directory(settings), find_keyring_name()
         return keyring != VAULT and any(
             os.path.exists(os.path.join(home, folder, keyring, "vault.header")) for folder in os.listdir(home)
         )
@@ -235,7 +237,7 @@ def _read_record(settings: Settings) -> str | None:
         UnavailableError: a later version wrote it.
     """
     try:
-        path = locate_record(settings)
+        path = locate_default_store_file(settings)
         if not os.path.isfile(path):  # opening a pipe would wait
             return None
         with open(path, "rb", buffering=0) as file:
@@ -256,22 +258,22 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from ..system.files.private import check_can_make_directory, discard, make_directory
+    from ..system.files.private import check_can_make_directory, make_private_directory, try_remove
     from ..system.files.writing import create_atomically
 
-    if not is_remembered(Settings({"flag": {"home": home}})):
+    if not is_default_remembered(Settings({"flag": {"home": home}})):
         check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
-        make_directory(home)
-        discard(f"{home}{os.sep}{_FILE}")
+        make_private_directory(home)
+        try_remove(f"{home}{os.sep}{_FILE}")
         create_atomically(f"{home}{os.sep}{_FILE}", f"{record}\n".encode())
 
 
-def _write_plain_records(keyring: str) -> None:
+def _write_records_for_bare_env(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
     from ..system.bus.address import USER_BUS_MARK, needs_user_bus_mark
     from ..system.files.writing import create_atomically
 
-    home = default_home_without_env()
+    home = vault_directory_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):
         _write_record(home, keyring)
     if needs_user_bus_mark():

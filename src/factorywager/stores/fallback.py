@@ -17,11 +17,11 @@ class TriedStore(NamedTuple):
     """A store that was tried and returned no result.
 
     Attributes:
-        place: the store's name.
+        name: the store's name.
         failure: its error; ``None`` if it reported that the item does not exist.
     """
 
-    place: str
+    name: str
     failure: StoreError | None
 
 

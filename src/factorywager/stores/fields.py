@@ -33,8 +33,16 @@ ANY_OWNER: Final = "*"
 _FIELD_REVISION_PREFIX: Final = "field:"  # begins the revision of a field
 # What a wrapped store may have.  `FieldsStore` has each only if that store does, because that is how capabilities are
 # detected.
-_UNCHANGED: Final = ("where", "examine", "check_limits", "lasting", "text_only", "longest_value", "shares_places")
-_ROUTED: Final = (
+_DELEGATED_ATTRIBUTES: Final = (
+    "where",
+    "examine",
+    "check_limits",
+    "lasting",
+    "text_only",
+    "longest_value",
+    "shares_places",
+)
+_ROUTED_METHODS: Final = (
     *("create", "exists", "purge", "revisions", "revision", "revise"),
     *("owners", "own", "refused", "versions", "get_version", "restore"),
 )
@@ -73,8 +81,8 @@ class FieldsStore:
         self._store = store
         self._access = access
         self._lock = Lock("a secret with several fields")  # threads would only reject each other's changes
-        vars(self).update({name: getattr(store, name) for name in _UNCHANGED if hasattr(store, name)})
-        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED if hasattr(store, name)})
+        vars(self).update({name: getattr(store, name) for name in _DELEGATED_ATTRIBUTES if hasattr(store, name)})
+        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED_METHODS if hasattr(store, name)})
 
     def close(self) -> None:
         self._store.close()
@@ -116,13 +124,15 @@ class FieldsStore:
         if service is None:  # a secret with fields is one entry here, so that its values are listed once
             infos = yield from self._store.list(None, terms)
             return infos
-        fields, infos = yield from self._read_both(service, self._store.list(service, terms), [], terms)
+        fields, infos = yield from self._read_fields_and_paths(service, self._store.list(service, terms), [], terms)
         path_names = {info.name for info in infos}
         infos += [Info(service, name, self.name) for name in _list_names(service, fields) if name not in path_names]
         return sorted(infos)
 
     def _exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        fields, exists = yield from self._read_both(ref.service, self._store.exists(ref, terms), False, terms)
+        fields, exists = yield from self._read_fields_and_paths(
+            ref.service, self._store.exists(ref, terms), False, terms
+        )
         return exists or ref.name in (fields or ())
 
     # --- writing ------------------------------------------------------------------------------
@@ -178,7 +188,9 @@ class FieldsStore:
 
     def _revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         path_revisions: dict[str, str]
-        fields, path_revisions = yield from self._read_both(service, self._store.revisions(service, terms), {}, terms)
+        fields, path_revisions = yield from self._read_fields_and_paths(
+            service, self._store.revisions(service, terms), {}, terms
+        )
         found = {name: _compute_revision(fields, name) or "" for name in _list_names(service, fields)}
         for name in sorted(found.keys() & path_revisions.keys()):
             warn(
@@ -190,7 +202,7 @@ class FieldsStore:
 
     def _revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         request = self._store.revision(ref, None if (since or "").startswith(_FIELD_REVISION_PREFIX) else since, terms)
-        fields, revision = yield from self._read_both(ref.service, request, None, terms)
+        fields, revision = yield from self._read_fields_and_paths(ref.service, request, None, terms)
         return revision or _compute_revision(fields, ref.name)
 
     def _revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
@@ -212,7 +224,7 @@ class FieldsStore:
     def _owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         """The server keeps metadata for a whole secret only, so a field has no owner."""
         owners: dict[str, str]
-        fields, owners = yield from self._read_both(service, self._store.owners(service, terms), {}, terms)
+        fields, owners = yield from self._read_fields_and_paths(service, self._store.owners(service, terms), {}, terms)
         names = yield from self._select_fields(service, _list_names(service, fields), terms)
         return owners | dict.fromkeys(names, ANY_OWNER)
 
@@ -265,7 +277,9 @@ class FieldsStore:
         fields = yield from _unless_denied(self._access.read_fields(_locate_secret(service), terms, version), None)
         return fields if fields is not None and self._access.is_service(fields) else None
 
-    def _read_both(self, service: str, request: Flow[T], denied: T, terms: Terms) -> Flow[tuple[Fields | None, T]]:
+    def _read_fields_and_paths(
+        self, service: str, request: Flow[T], denied: T, terms: Terms
+    ) -> Flow[tuple[Fields | None, T]]:
         """The fields, and the result of a request about the paths below them, which a policy need not allow."""
         fields = yield from self._read(service, terms)
         return fields, (yield from request if fields is None else _unless_denied(request, denied))

@@ -18,19 +18,19 @@ class FullEntry(NamedTuple):
     """One secret, with its dates and all its versions.
 
     Attributes:
-        present: the current value and when it was written; ``None`` if it cannot be read.
+        current: the current value and when it was written; ``None`` if it cannot be read.
         former: the readable previous versions, oldest first.
-        lost: how many versions cannot be read.
+        unreadable_count: how many versions cannot be read.
 
     .. versionadded:: 1.4
     """
 
     ref: Ref
-    present: Former | None
+    current: Former | None
     former: Sequence[Former] = ()
     created: datetime | None = None
     expires: datetime | None = None
-    lost: int = 0
+    unreadable_count: int = 0
 
 
 # Takes the existing entry (or ``None``) and the incoming one. Returns the entry to store, or ``None`` for no change.

@@ -22,13 +22,13 @@ class HostEnvironment(NamedTuple):
     Attributes:
         name: such as ``WSL`` or ``container``.
         where: a phrase for messages, such as ``in WSL``.
-        mark: the variable or file that identified it.
+        detected_by: the variable or file that identified it.
         advice: what to do about credentials there; ``None`` if nothing is needed.
     """
 
     name: str
     where: str
-    mark: str
+    detected_by: str
     advice: str | None
 
 
@@ -83,17 +83,17 @@ def _detect_snap(environ: Mapping[str, str], read: FileReader) -> HostEnvironmen
 
 
 # Values of $container for places that have an advice of their own, or need none.
-_NO_CONTAINERS: Final = frozenset({"flatpak", "snap", "wsl"})
+_NON_CONTAINER_VALUES: Final = frozenset({"flatpak", "snap", "wsl"})
 
 
 def _detect_container(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
     kind = environ.get("container", "")
     systemd = (read("/run/systemd/container") or "").strip()
-    if kind and kind not in _NO_CONTAINERS:
+    if kind and kind not in _NON_CONTAINER_VALUES:
         mark = "$container"
     elif environ.get("KUBERNETES_SERVICE_HOST"):
         mark = "$KUBERNETES_SERVICE_HOST"
-    elif systemd and systemd not in _NO_CONTAINERS:
+    elif systemd and systemd not in _NON_CONTAINER_VALUES:
         mark = "/run/systemd/container"
     else:
         files = [path for path in ("/.dockerenv", "/run/.containerenv") if read(path) is not None]

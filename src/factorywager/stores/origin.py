@@ -11,7 +11,7 @@ from ..errors import ArgumentValueError
 
 _HOST: Final = re.compile(r"(?:[A-Za-z0-9](?:[A-Za-z0-9._-]{0,252})|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{0,5})?")
 _THIS_MACHINE: Final = re.compile(r"localhost|127(?:\.(?:1?[0-9]{1,2}|2[0-4][0-9]|25[0-5])){3}|0\.0\.0\.0|::1")
-_NOT_A_PATH: Final = re.compile(r"[?#\x00-\x1f\x7f\ud800-\udfff]|%(?![0-9A-Fa-f]{2})")
+_INVALID_PATH_CHARS: Final = re.compile(r"[?#\x00-\x1f\x7f\ud800-\udfff]|%(?![0-9A-Fa-f]{2})")
 
 
 def parse_base_url(url: str, what: str, hint: str) -> str:
@@ -23,7 +23,7 @@ def parse_base_url(url: str, what: str, hint: str) -> str:
     """
     scheme, _, rest = url.strip().partition("://")
     host, _, path = rest.partition("/")
-    if _NOT_A_PATH.search(path):
+    if _INVALID_PATH_CHARS.search(path):
         raise ArgumentValueError(f"{what} is invalid", hint=hint)
     prefix = quote(posixpath.normpath(f"/{path.lstrip('/')}"), safe="/%:@!$&'()*+,;=")
     return parse_origin(f"{scheme}://{host}", 80 if scheme.lower() == "http" else 443, what, hint) + prefix.rstrip("/")

@@ -12,7 +12,7 @@ from ..model.settings import PREFIX
 from ..system.processes import Command, ProcessResult, RunProcess, find_program
 
 _MAX_OUTPUT_SIZE: Final = 16 << 20  # bytes that a program may print
-_WITHHELD: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs
+_WITHHELD_ENV_PREFIXES: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs
 
 # These select an account or a database.  A relative path in one of them refers to the caller's directory.
 _PATH_VARIABLES: Final = (
@@ -69,7 +69,7 @@ def run_store_command(
         PlatformError: there is no such program.
         DeadlineError: it did not exit in time.
     """
-    environment = {name: text for name, text in os.environ.items() if not name.startswith(_WITHHELD)}
+    environment = {name: text for name, text in os.environ.items() if not name.startswith(_WITHHELD_ENV_PREFIXES)}
     environment |= {name: path for name in _PATH_VARIABLES if (path := resolve_path_variable(name))}
     environment["LC_ALL"] = "C.UTF-8"
     program = argv[0] if os.path.isabs(argv[0]) else find_program(argv[0], environment)

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from .secret_service.store import SecretServiceStore
     from .store import Store
 
-    # `NATIVE` names them as strings, and programs such as PyInstaller bundle only what is imported.
-    _NAMED: tuple[type[Store], ...] = (
+    # `KEYRING_PROVIDERS` names them as strings, and programs such as PyInstaller bundle only what is imported.
+    _BUNDLED_STORES: tuple[type[Store], ...] = (
         CredentialManagerStore,
         KeychainStore,
         SecretServiceStore,
@@ -111,13 +111,13 @@ class KeyPrompt:
     They are process-wide, because a project's sources and references open stores without access to the CLI session.
 
     Attributes:
-        ask: prompts for a passphrase, given the file's name; ``None`` if prompting is not possible.
-        ask_code: prompts for an MFA code, given the device's serial number; ``None`` likewise.
+        ask_passphrase: prompts for a passphrase, given the file's name; ``None`` if prompting is not possible.
+        ask_mfa_code: prompts for an MFA code, given the device's serial number; ``None`` likewise.
         connect_plugin: returns the age plugin for a key of a team file, with a way to ask for its PIN.
     """
 
-    ask: Callable[[str], Secret] | None = None
-    ask_code: Callable[[str], Secret] | None = None
+    ask_passphrase: Callable[[str], Secret] | None = None
+    ask_mfa_code: Callable[[str], Secret] | None = None
     connect_plugin: Callable[[PluginRecipient | PluginIdentity], AgePlugin] | None = None
 
 
@@ -132,7 +132,7 @@ def find_store_address(name: str, settings: Settings) -> str:
     return address if scheme == name else ""
 
 
-NATIVE: Final = (
+KEYRING_PROVIDERS: Final = (
     BuiltInProvider(
         "secret-service",
         "the Linux desktop keyring, over D-Bus",
@@ -151,23 +151,23 @@ NATIVE: Final = (
 )
 
 
-_NATIVE_NAMES: Final = tuple(each.name for each in NATIVE)
+_KEYRING_NAMES: Final = tuple(each.name for each in KEYRING_PROVIDERS)
 
 
-def is_native(store: str) -> bool:
+def is_system_keyring(store: str) -> bool:
     """Return whether the named store is a system keyring.
 
     .. versionadded:: 1.4
     """
-    return store in _NATIVE_NAMES
+    return store in _KEYRING_NAMES
 
 
 def find_keyring_name() -> str:
     """Return the name of this platform's system keyring, or of the vault if it has none."""
-    return next((each.name for each in NATIVE if sys.platform in each.platforms), "vault")
+    return next((each.name for each in KEYRING_PROVIDERS if sys.platform in each.platforms), "vault")
 
 
-def open_native(settings: Settings) -> Store:
+def open_system_keyring(settings: Settings) -> Store:
     """Return the operating system's own store; nothing is connected yet.
 
     Raises:
@@ -175,7 +175,7 @@ def open_native(settings: Settings) -> Store:
     """
     if (isolated := get_isolated_store()) is not None:
         return isolated
-    for provider in NATIVE:
+    for provider in KEYRING_PROVIDERS:
         if sys.platform in provider.platforms:
             return provider.open(settings)
     raise UnavailableError(
@@ -188,13 +188,13 @@ def is_user_store(store: str) -> bool:
 
     .. versionadded:: 1.4
     """
-    return store == "vault" or is_native(store)
+    return store == "vault" or is_system_keyring(store)
 
 
 AUTO: Final = "auto"  # asks for the default store; not the name of a store
 
 # The names in `registry.BUILT_IN`, for the help text: a shell hook must not load the registry at every prompt.
-NAMES: Final = (
-    *(AUTO, *_NATIVE_NAMES, "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
+BUILT_IN_NAMES: Final = (
+    *(AUTO, *_KEYRING_NAMES, "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
     *("k8s", "doppler", "infisical", "team", "forwarded", "memory"),
 )

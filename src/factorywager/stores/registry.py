@@ -13,19 +13,19 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
-from ..model.home import default_home
+from ..model.home import default_vault_directory
 from ..model.settings import STORE, Settings, describe_origin
 from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
     AUTO,
-    NAMES,
-    NATIVE,
+    BUILT_IN_NAMES,
+    KEYRING_PROVIDERS,
     BuiltInProvider,
     Provider,
     find_store_address,
-    is_native,
+    is_system_keyring,
     is_user_store,
-    open_native,
+    open_system_keyring,
 )
 from .store import Store
 
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from .split import SplitKeyring
 
     # `BUILT_IN` names them as strings, and programs such as PyInstaller bundle only what is imported.
-    _NAMED: tuple[type[Store], ...] = (
+    _BUNDLED_STORES: tuple[type[Store], ...] = (
         AzureStore,
         ConjurStore,
         DopplerStore,
@@ -67,10 +67,10 @@ def _open_vault(settings: Settings) -> Store:
 
 def _open_openbao(settings: Settings) -> Store:
     from .fields import FieldsStore
-    from .openbao.location import UNVERSIONED
+    from .openbao.location import KV_V1_SUFFIX
 
     place = find_store_address("openbao", settings)
-    if place.endswith(UNVERSIONED):
+    if place.endswith(KV_V1_SUFFIX):
         from .openbao.unversioned import UnversionedStore
 
         unversioned = UnversionedStore(place)
@@ -104,7 +104,7 @@ def _open_forwarded(settings: Settings) -> Store:
 
 
 BUILT_IN: Final = (
-    *NATIVE,
+    *KEYRING_PROVIDERS,
     BuiltInProvider("vault", "an encrypted file", _open_vault),
     BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", _open_openbao, placed=True),
     BuiltInProvider("aws", "AWS Secrets Manager", _open_aws, placed=True),
@@ -127,7 +127,9 @@ BUILT_IN: Final = (
     ),
     BuiltInProvider("memory", "an in-memory store for tests", "memory:get_process_store"),
 )
-BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType({provider.name: provider for provider in BUILT_IN})
+BUILT_IN_BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType(
+    {provider.name: provider for provider in BUILT_IN}
+)
 
 
 class InstalledProvider:
@@ -141,7 +143,7 @@ class InstalledProvider:
     def __init__(self, name: str, package: str) -> None:
         self.name = name
         self.package = package
-        self.shadowed = name in NAMES
+        self.shadowed = name in BUILT_IN_NAMES
 
 
 class Registry:
@@ -151,7 +153,7 @@ class Registry:
         built_in: this package's providers, by name. The CLI may substitute one that can prompt; see `with_factory`.
     """
 
-    def __init__(self, built_in: Mapping[str, BuiltInProvider] = BY_NAME) -> None:
+    def __init__(self, built_in: Mapping[str, BuiltInProvider] = BUILT_IN_BY_NAME) -> None:
         self._built_in = built_in
 
     def with_factory(self, name: str, factory: Callable[[Settings], Store]) -> Registry:
@@ -174,12 +176,12 @@ class Registry:
             return built_in
         from .command.provider import load_command_providers
 
-        return load_command_providers().get(name) or _load(name, source, self.names)
+        return load_command_providers().get(name) or _load_plugin_provider(name, source, self.names)
 
     def names(self) -> tuple[str, ...]:
         """Everything that can be chosen, built-in names first."""
-        others = [*self.list_command_providers(), *(each.name for each in self.installed())]
-        return (*NAMES, *(name for name in dict.fromkeys(others) if name not in NAMES))
+        others = [*self.list_command_providers(), *(each.name for each in self.list_installed())]
+        return (*BUILT_IN_NAMES, *(name for name in dict.fromkeys(others) if name not in BUILT_IN_NAMES))
 
     def built_in(self) -> Sequence[BuiltInProvider]:
         return list(self._built_in.values())
@@ -193,13 +195,13 @@ class Registry:
         except FactoryWagerError:
             return {}
 
-    def installed(self) -> list[InstalledProvider]:
+    def list_installed(self) -> list[InstalledProvider]:
         """The providers that installed packages declare, without importing them."""
         return [InstalledProvider(name, package) for name, package in _plugins().list_declared()]
 
     # --- opening ------------------------------------------------------------------------------
 
-    def choice(self, settings: Settings) -> StoreChoice:
+    def select_store(self, settings: Settings) -> StoreChoice:
         """The store that the settings name; see `open_store`."""
         if (isolated := get_isolated_store()) is not None:
             return FixedChoice(isolated)
@@ -223,7 +225,7 @@ class Registry:
         from .default_store import DefaultStore
 
         return DefaultStore(
-            lambda: self.add_moved_services(open_native(settings), settings),
+            lambda: self.add_moved_services(open_system_keyring(settings), settings),
             lambda: self._built_in["vault"].open(settings),
             settings,
         )
@@ -231,7 +233,7 @@ class Registry:
     def add_moved_services(self, keyring: Store, settings: Settings) -> Store:
         """The keyring, together with the projects that the user has moved from it into the vault."""
         with suppress(UnavailableError):  # there is no home directory
-            if is_native(keyring.name) and os.path.isdir(locate_moved_services(settings)):
+            if is_system_keyring(keyring.name) and os.path.isdir(locate_moved_services(settings)):
                 return self.open_split(settings, keyring)
         return keyring
 
@@ -240,7 +242,7 @@ class Registry:
         from .split import SplitKeyring
 
         vault, directory = self._built_in["vault"], locate_moved_services(settings)
-        return SplitKeyring(keyring or open_native(settings), lambda: vault.open(settings), directory)
+        return SplitKeyring(keyring or open_system_keyring(settings), lambda: vault.open(settings), directory)
 
 
 PROVIDERS: Final = Registry()
@@ -255,7 +257,7 @@ def open_store(settings: Settings | None = None, registry: Registry = PROVIDERS)
         ArgumentValueError: there is no such store.
         UnavailableError: an installed package declares it, and its provider cannot be used.
     """
-    return registry.choice(Settings.current() if settings is None else settings)
+    return registry.select_store(Settings.current() if settings is None else settings)
 
 
 def open_store_lazily(store: str | None = None) -> StoreChoice:
@@ -270,19 +272,19 @@ def open_store_lazily(store: str | None = None) -> StoreChoice:
     if store == "memory":
         return LazyChoice(lambda: _choose_memory(settings))
     choose_now = store and get_isolated_store() is None  # a store that is chosen during such a test ends with it
-    choice = PROVIDERS.choice(settings) if choose_now else None
-    return LazyChoice(lambda: PROVIDERS.choice(settings), choice)
+    choice = PROVIDERS.select_store(settings) if choose_now else None
+    return LazyChoice(lambda: PROVIDERS.select_store(settings), choice)
 
 
 def _choose_memory(settings: Settings) -> StoreChoice:
     if Settings.current().store == "memory":
-        return PROVIDERS.choice(settings)
+        return PROVIDERS.select_store(settings)
     from .memory import MemoryStore
 
     return FixedChoice(MemoryStore())
 
 
-def open_named(name: str, source: str = "a reference", settings: Settings | None = None) -> Store:
+def open_store_by_name(name: str, source: str = "a reference", settings: Settings | None = None) -> Store:
     """The store of a provider, for a name that another person may have written.
 
     Raises:
@@ -305,7 +307,7 @@ def open_user_store() -> StoreChoice:
     .. versionadded:: 1.4
     """
     settings = Settings.current()
-    return PROVIDERS.choice(settings if is_user_store(settings.store) else settings.under(store=AUTO))
+    return PROVIDERS.select_store(settings if is_user_store(settings.store) else settings.under(store=AUTO))
 
 
 def list_other_local_stores(name: str) -> Sequence[str]:
@@ -323,7 +325,7 @@ def list_other_local_stores(name: str) -> Sequence[str]:
 
 def locate_moved_services(settings: Settings) -> str:
     """Return the directory that lists the keyring's services that are in the vault. It exists only after a move."""
-    return f"{default_home(settings)}{os.sep}moved-services"
+    return f"{default_vault_directory(settings)}{os.sep}moved-services"
 
 
 def open_provider(provider: Provider, settings: Settings, registry: Registry = PROVIDERS) -> Store:
@@ -336,7 +338,7 @@ def open_provider(provider: Provider, settings: Settings, registry: Registry = P
         return isolated
     try:
         store = provider.open(settings)
-        return registry.add_moved_services(store, settings) if is_native(provider.name) else store
+        return registry.add_moved_services(store, settings) if is_system_keyring(provider.name) else store
     except FactoryWagerError:
         raise
     except Exception as error:
@@ -371,7 +373,7 @@ def _suggest_store(name: str, known: Sequence[str]) -> str:
     return f"did you mean `{suggestion}`? Available {available}" if suggestion else f"available {available}"
 
 
-def _load(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provider:
+def _load_plugin_provider(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provider:
     plugins = _plugins()
     found = plugins.load(name)
     if found is None:

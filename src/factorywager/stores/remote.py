@@ -35,7 +35,7 @@ class RequestAttempt(Protocol):
     @property
     def retryable(self) -> bool: ...
     @property
-    def wait(self) -> float | None: ...
+    def retry_after(self) -> float | None: ...
 
 
 A = TypeVar("A", bound=RequestAttempt)
@@ -87,7 +87,7 @@ def send_with_retries(
         response = yield from send()
         if not response.retryable:
             return response, maybe_applied
-        throttle.record_retry_after(response.wait)
+        throttle.record_retry_after(response.retry_after)
         failures = failures + 1 if response.failure is not None else 0
         if failures == _MAX_CONNECT_ATTEMPTS:
             raise translate(response)
@@ -95,17 +95,18 @@ def send_with_retries(
         attempt += 1
         if response.failure is not None:
             yield from back_off(attempt, deadline, _BUSY_HINT)
-        elif response.wait is None:
+        elif response.retry_after is None:
             yield from _sleep(_add_jitter(min(_MAX_BUSY_BACKOFF, 0.05 * 2 ** min(attempt, 10))), deadline, _BUSY_HINT)
 
 
-def map_names(
-    names: Sequence[str], request: Callable[[str], Flow[T]], terms: Terms, *, reads: bool = False
+def request_each(
+    names: Sequence[str], request: Callable[[str], Flow[T]], terms: Terms, *, is_read_only: bool = False
 ) -> Flow[dict[str, T]]:
     """Call ``request`` for each name and return the results: concurrently if the server is slow, otherwise in order.
 
     Args:
-        reads: whether ``request`` changes nothing. If so, asyncio runs all sequential requests on one worker thread,
+        is_read_only: whether ``request`` changes nothing. If so, asyncio runs all sequential requests on one worker
+        thread,
             because with a fast server, handing each request to a worker takes as long as the response.
     """
     names = list(dict.fromkeys(names))
@@ -123,7 +124,7 @@ def map_names(
     for first in names[:1]:  # logs in, and connects
         found[first] = yield from request(first)
     try:
-        if reads:
+        if is_read_only:
             yield Work(lambda: blocking.run(run_sequentially()), terms.deadline, _TIMEOUT_MESSAGE)
         else:
             yield from run_sequentially()
@@ -162,7 +163,9 @@ class ConcurrentBulkMixin:
     ) -> Flow[dict[str, Secret]]:
         if names is None:
             names = [info.name for info in (yield from self.list(service, terms))]
-        values = yield from map_names(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
+        values = yield from request_each(
+            names, lambda name: self.get(Ref(service, name), terms), terms, is_read_only=True
+        )
         return {name: value for name, value in values.items() if value is not None}
 
     def set_each(
@@ -175,7 +178,7 @@ class ConcurrentBulkMixin:
                 return error
             return None
 
-        return (yield from map_names(list(values), request, terms))
+        return (yield from request_each(list(values), request, terms))
 
 
 class _BatchStore(Protocol):

@@ -30,7 +30,7 @@ class RestResponse(NamedTuple):
         failure: the reason why there is no response.
         message: the error message. It is compared but never shown, because it may quote the request.
         maybe_applied: whether an earlier attempt of the same request may have been applied.
-        wait: the seconds in ``Retry-After``; ``None`` if there are none.
+        retry_after: the seconds in ``Retry-After``; ``None`` if there are none.
         challenge: the ``WWW-Authenticate`` header of a 401.
         final: whether a retry is ruled out.
     """
@@ -41,7 +41,7 @@ class RestResponse(NamedTuple):
     failure: StoreError | None = None
     message: str = ""
     maybe_applied: bool = False
-    wait: float | None = None
+    retry_after: float | None = None
     challenge: str = ""
     final: bool = False
 
@@ -71,7 +71,7 @@ class RestResponse(NamedTuple):
         return not self.kind and self.failure is None
 
     @property
-    def rejection(self) -> str | None:
+    def login_rejection_code(self) -> str | None:
         """For a login response: the service's code if it rejected the credentials, which deletes offline copies."""
         return self.kind if self.status in _REJECTION_STATUSES else None
 
@@ -188,7 +188,7 @@ class RestClient:
     Args:
         parse: builds a response from a status and a body.
         translate: builds the exception for a failed response.
-        largest: the maximum size of a response, in bytes.
+        max_size: the maximum size of a response, in bytes.
     """
 
     def __init__(
@@ -196,12 +196,12 @@ class RestClient:
         identity: RestIdentity,
         parse: Callable[[int, bytearray], RestResponse],
         translate: ErrorTranslator,
-        largest: int = MAX_BODY_SIZE,
+        max_size: int = MAX_BODY_SIZE,
     ) -> None:
         self.identity = identity
         self._parse = parse
         self._translate = translate
-        self._max_size = largest
+        self._max_size = max_size
         self._throttle = Throttle()
 
     def close(self) -> None:
@@ -258,7 +258,7 @@ class RestStore:
     def close(self) -> None:
         self._api.close()
 
-    def _infos(self, refs: Iterable[Ref | None], service: str | None) -> list[Info]:
+    def _build_infos(self, refs: Iterable[Ref | None], service: str | None) -> list[Info]:
         """Build the result of `list`. ``None`` stands for a secret whose name does not decode to a `Ref`."""
         return sorted({Info(*ref, self.name) for ref in refs if ref is not None and service in (None, ref.service)})
 
@@ -319,4 +319,4 @@ def _send_once(
     response = parse(reply.status, reply.body)
     reply.body[:] = bytes(len(reply.body))
     challenge = reply.headers.get("WWW-Authenticate", "") if reply.status == _UNAUTHORIZED else ""
-    return response._replace(wait=reply.retry_after, challenge=challenge)
+    return response._replace(retry_after=reply.retry_after, challenge=challenge)

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from ..flow import Deadline, Flow
 from ..model import Ref, Secret
-from ..model.ref import DEMO, HELPERS, is_reserved
+from ..model.ref import DEMO_SERVICE, HELPERS_SERVICE, is_reserved
 from ..model.secret import is_protected
 from ..model.standard_names import SERVICE
 from .store import Options, Store, Terms
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from .vault.store import VaultStore
 
 # Capabilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
-_UNCHANGED: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
-_FOREIGN: Final = ("list_foreign", "get_foreign", "delete_foreign")
-_ROUTED: Final = (
+_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
+_FOREIGN_ENTRY_METHODS: Final = ("list_foreign", "get_foreign", "delete_foreign")
+_ROUTED_METHODS: Final = (
     "create",
     "get_many",
     "set_each",
@@ -47,7 +47,7 @@ _ROUTED: Final = (
 
 def can_move(service: str) -> bool:
     """Whether a service may leave the keyring, even if a manifest names it: Bun and our own keys rely on the others."""
-    return not (service in (SERVICE, HELPERS) or is_reserved(service) or service.startswith(DEMO))
+    return not (service in (SERVICE, HELPERS_SERVICE) or is_reserved(service) or service.startswith(DEMO_SERVICE))
 
 
 class SplitKeyring:
@@ -63,8 +63,14 @@ class SplitKeyring:
         self.keyring: Any = keyring
         self.directory = directory
         self._open_vault = open_vault
-        vars(self).update({name: getattr(keyring, name) for name in (*_UNCHANGED, *_FOREIGN) if hasattr(keyring, name)})
-        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED if hasattr(keyring, name)})
+        vars(self).update(
+            {
+                name: getattr(keyring, name)
+                for name in (*_DELEGATED_ATTRIBUTES, *_FOREIGN_ENTRY_METHODS)
+                if hasattr(keyring, name)
+            }
+        )
+        vars(self).update({name: getattr(self, f"_{name}") for name in _ROUTED_METHODS if hasattr(keyring, name)})
 
     @cached_property
     def vault(self) -> VaultStore:
@@ -86,11 +92,11 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from ..system.files.private import make_directory, remove
+        from ..system.files.private import make_private_directory, remove
         from ..system.files.writing import create_atomically
 
         if to_vault:
-            make_directory(self.directory)
+            make_private_directory(self.directory)
             create_atomically(self._locate_mark(service), f"{service}\n".encode())
         else:
             remove(self._locate_mark(service))
@@ -105,23 +111,23 @@ class SplitKeyring:
     def _locate_mark(self, service: str) -> str:
         return f"{self.directory}{os.sep}{blake2b(service.encode(), digest_size=16).hexdigest()}"
 
-    def _select(self, service: str) -> Any:
+    def _select_store(self, service: str) -> Any:
         return self.vault if self.is_moved(service) else self.keyring
 
     # --- reading ------------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        return cast("Flow[Secret | None]", self._select(ref.service).get(ref, terms))
+        return cast("Flow[Secret | None]", self._select_store(ref.service).get(ref, terms))
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        return cast("Flow[bool]", self._select(ref.service).exists(ref, terms))
+        return cast("Flow[bool]", self._select_store(ref.service).exists(ref, terms))
 
     def _get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Any:
-        return self._select(service).get_many(service, names, terms)
+        return self._select_store(service).get_many(service, names, terms)
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
         if service is not None:
-            return cast("builtins.list[Info]", (yield from self._select(service).list(service, terms)))
+            return cast("builtins.list[Info]", (yield from self._select_store(service).list(service, terms)))
         stayed = [info for info in (yield from self.keyring.list(None, terms)) if not self.is_moved(info.service)]
         moved = [info for info in (yield from self.vault.list(None, terms)) if self.is_moved(info.service)]
         return sorted(stayed + moved, key=lambda info: (info.service, info.name))
@@ -133,7 +139,7 @@ class SplitKeyring:
 
     def _watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         if service is not None:
-            return cast("Watch", (yield from self._select(service).watch(service, terms)))
+            return cast("Watch", (yield from self._select_store(service).watch(service, terms)))
         from .snapshots import SnapshotWatch
 
         def take_snapshot() -> Flow[Snapshot]:
@@ -172,16 +178,16 @@ class SplitKeyring:
     def _create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         if self.is_moved(ref.service):
             yield from self._ensure_vault(terms)
-        return bool((yield from self._select(ref.service).create(ref, value, terms, options)))
+        return bool((yield from self._select_store(ref.service).create(ref, value, terms, options)))
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        return cast("Flow[bool]", self._select(ref.service).delete(ref, terms))
+        return cast("Flow[bool]", self._select_store(ref.service).delete(ref, terms))
 
     def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Any:
-        return self._select(service).delete_many(service, names, terms)
+        return self._select_store(service).delete_many(service, names, terms)
 
     def _check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Any:
-        return self._select(service).check_writable(service, values, terms)
+        return self._select_store(service).check_writable(service, values, terms)
 
     def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""
@@ -189,10 +195,10 @@ class SplitKeyring:
         from .full_entry import FullEntry
 
         def replace(old: FullEntry | None, new: FullEntry) -> FullEntry:
-            assert new.present is not None
+            assert new.current is not None
             if old is None:
                 return new
-            return new._replace(created=old.created, former=() if is_protected(new.present.value) else old.former)
+            return new._replace(created=old.created, former=() if is_protected(new.current.value) else old.former)
 
         yield from self._ensure_vault(terms)
         entries = [FullEntry(Ref(service, name), Former(value, None)) for name, value in values.items()]

@@ -37,7 +37,7 @@ class PluginDialog(Protocol):
     """How a plugin prompts the user. See `protection.prompter.UserPrompter`."""
 
     @property
-    def is_present(self) -> bool: ...
+    def can_prompt(self) -> bool: ...
     def __enter__(self) -> object: ...
     def __exit__(self, *exception: object) -> None: ...
     def ask_secret(self, label: str) -> Secret: ...
@@ -74,7 +74,7 @@ class AgePlugin:
         self.name = f"age-plugin-{key.plugin}"
         self.has_asked = False
         self._key = key
-        self._dialog = dialog if dialog is not None and dialog.is_present else None
+        self._dialog = dialog if dialog is not None and dialog.can_prompt else None
         self._recorded = recorded
         self._pins = {} if pins is None else pins
         self._typed: dict[str, Secret] = {}
@@ -142,17 +142,17 @@ class AgePlugin:
         command = Command([program, f"--age-plugin={mode}"], environment, os.path.dirname(program))
         results, errors = [], []
         timeout = PLUGIN_TIMEOUT if self._dialog else UNATTENDED_TIMEOUT
-        with self._dialog or nullcontext(), _Connection(self.name, command, timeout, self._clean) as connection:
+        with self._dialog or nullcontext(), _Connection(self.name, command, timeout, self._sanitize_text) as connection:
             connection.send(*requests, _DONE)
             for (kind, *arguments), body in connection.receive():
                 if kind == wanted and arguments[:1] == ["0"]:
                     results.append(Stanza(tuple(arguments[1:]), body))
                     connection.send(_OK)
                 elif kind == "error":
-                    errors.append(self._clean(body) or "unknown error")
+                    errors.append(self._sanitize_text(body) or "unknown error")
                     connection.send(_OK)
                 else:
-                    connection.send(self._answer(kind, arguments, self._clean(body)))
+                    connection.send(self._answer(kind, arguments, self._sanitize_text(body)))
         return results, next(iter(errors), None)
 
     def _answer(self, kind: str, arguments: Sequence[str], text: str) -> Stanza:
@@ -176,12 +176,12 @@ class AgePlugin:
             self._typed[text] = known or self._dialog.ask_secret(text or "PIN")
             return Stanza(("ok",), bytes(self._typed[text].bytes))
         try:
-            yes, no, *_ = [*(self._clean(decode_base64(each)) for each in arguments), "Cancel"]
+            yes, no, *_ = [*(self._sanitize_text(decode_base64(each)) for each in arguments), "Cancel"]
         except ValueError:
             raise _make_plugin_error(self.name, "sent an invalid question") from None
         return Stanza(("ok", "yes" if self._dialog.confirm(text, yes, no) else "no"), b"")
 
-    def _clean(self, raw: bytes) -> str:
+    def _sanitize_text(self, raw: bytes) -> str:
         """Return a plugin's text as one printable line, without the identity or a PIN."""
         text = re.sub(r"AGE-PLUGIN-[A-Z0-9._+-]+-1\w+", "(identity)", raw.decode(errors="replace"))
         for pin in self._typed.values():

@@ -12,7 +12,7 @@ from ..errors import PlatformError
 from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
 from .files.reading import may_be_planted
-from .git import git
+from .git import git_command
 from .processes import RunProcess
 from .repositories import resolve_git_file
 
@@ -25,7 +25,7 @@ _TIMEOUT: Final = 30  # seconds
 class Branch(NamedTuple):
     """A branch of the repository whose worktree is ``top``; ``ref`` is its full name."""
 
-    top: str
+    worktree: str
     ref: str
 
     @property
@@ -35,15 +35,15 @@ class Branch(NamedTuple):
 
     def read(self, path: str) -> bytes | None:
         """The branch's version of a file in the worktree; ``None`` if it has none."""
-        return _run_git(self.top, "cat-file", "blob", self.format_blob_name(path))
+        return _run_git(self.worktree, "cat-file", "blob", self.format_blob_name(path))
 
     def format_blob_name(self, path: str) -> str:
         """A file of the worktree as git names it on this branch."""
-        return f"{self.ref}:{os.path.relpath(path, self.top).replace(os.sep, '/')}"
+        return f"{self.ref}:{os.path.relpath(path, self.worktree).replace(os.sep, '/')}"
 
     def list_ref_files(self) -> list[str]:
         """Return the paths of which at least one changes when the branch moves (gitrepository-layout(5))."""
-        repository = os.path.join(self.top, ".git")
+        repository = os.path.join(self.worktree, ".git")
         with suppress(OSError):  # it is a directory
             repository = resolve_git_file(repository) or repository
         names = (self.ref, "refs/heads", _REMOTE, "packed-refs", "reftable")
@@ -62,7 +62,7 @@ def find_branch(
 
     Args:
         accepts: whether a file counts, by its path and contents.
-        start: the directory in which the user works; see `read_owned`.
+        start: the directory in which the user works; see `read_trusted_file`.
     """
     if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), start):
         return None
@@ -83,7 +83,7 @@ def find_branch(
 def _run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails."""
     try:
-        command = git(*arguments)._replace(directory=top)
+        command = git_command(*arguments)._replace(directory=top)
         finished = RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin, max_output=_MAX_OUTPUT).perform()
     except PlatformError:
         return None

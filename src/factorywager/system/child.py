@@ -17,7 +17,7 @@ from typing import IO, TYPE_CHECKING, Final, Literal
 
 from ..flow.request import Deadline
 from .files.descriptor import make_reader, wait_readable
-from .start import start
+from .start import start_process
 
 if TYPE_CHECKING:
     from .processes import Command
@@ -70,7 +70,7 @@ class ChildProcess:
         elif input_source is not None:
             stdin = subprocess.PIPE
         errors = subprocess.STDOUT if merge_stderr else subprocess.PIPE if capture_stderr else subprocess.DEVNULL
-        self._process = start(command, stdin, subprocess.PIPE, errors, flags=_DETACH_FLAGS | _SUSPENDED)
+        self._process = start_process(command, stdin, subprocess.PIPE, errors, flags=_DETACH_FLAGS | _SUSPENDED)
         self._job: Job | None = None
         if os.name == "nt":
             from .windows_jobs import Job

@@ -13,7 +13,7 @@ from typing import IO, Final
 from ..errors import PlatformError
 from ..flow.request import Deadline
 from .processes import Command
-from .start import start
+from .start import start_process
 
 STDERR: Final = 2
 
@@ -96,9 +96,11 @@ def start_tied_to_parent(command: Command) -> IO[bytes]:
     """
     hidden, breakaway = (getattr(subprocess, name, 0) for name in ("CREATE_NO_WINDOW", "CREATE_BREAKAWAY_FROM_JOB"))
     try:
-        process = start(command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden | breakaway)
+        process = start_process(
+            command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden | breakaway
+        )
     except PlatformError:  # our caller's job object lets nothing leave
-        process = start(command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden)
+        process = start_process(command, subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL, flags=hidden)
     process.returncode = 0  # it is not waited for, and Python would warn of that
     assert process.stdin is not None
     return process.stdin
@@ -113,7 +115,7 @@ def _feed_stdin(stream: IO[bytes], stdin_data: Sequence[bytes | memoryview]) -> 
 
 
 def _start(command: Command, output: int, errors: int) -> subprocess.Popen[bytes]:
-    return start(command, subprocess.PIPE, output, errors, flags=_DETACH_FLAGS)
+    return start_process(command, subprocess.PIPE, output, errors, flags=_DETACH_FLAGS)
 
 
 class CompanionProcess:
@@ -123,7 +125,7 @@ class CompanionProcess:
     exits, so that a program which this process later execs has no unexpected child.
 
     Args:
-        shown: whether it inherits standard error, for debugging.
+        inherit_stderr: whether it inherits standard error, for debugging.
 
     Attributes:
         socket: this process's end.
@@ -132,12 +134,12 @@ class CompanionProcess:
         PlatformError: it cannot be started.
     """
 
-    def __init__(self, command: Command, *, shown: bool = False) -> None:
+    def __init__(self, command: Command, *, inherit_stderr: bool = False) -> None:
         self.socket, child_socket = socket.socketpair()
         with child_socket:
             try:
-                errors = STDERR if shown else subprocess.DEVNULL
-                self._process = start(command, child_socket.fileno(), child_socket.fileno(), errors)
+                errors = STDERR if inherit_stderr else subprocess.DEVNULL
+                self._process = start_process(command, child_socket.fileno(), child_socket.fileno(), errors)
             except BaseException:
                 self.socket.close()
                 raise

@@ -36,7 +36,7 @@ _HOOK_VARIABLES: Final = frozenset(
 _CONFIG_PREFIXES: Final = ("GIT_CONFIG_",)  # such as `safe.directory`
 
 
-def git(*arguments: str, repository: str | None = None) -> Command:
+def git_command(*arguments: str, repository: str | None = None) -> Command:
     """A command for git.
 
     Args:
@@ -58,7 +58,7 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
 
     directory, name = os.path.split(os.path.realpath(path))
     try:
-        command = git("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
+        command = git_command("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
         finished = yield RunProcess(command, deadline, max_output=_MAX_FILE_SIZE)
     except PlatformError:  # there is no git
         return None
@@ -77,7 +77,9 @@ def reject_tracked(path: str) -> None:
 
     directory, name = os.path.split(os.path.realpath(path))  # a link leads to the file that will hold them
     try:
-        command = git("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(directory=directory)
+        command = git_command("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(
+            directory=directory
+        )
         finished = RunProcess(command, Deadline(10)).perform()
     except PlatformError:
         return  # there is no git, so nothing is tracked

@@ -18,7 +18,7 @@ from ..flow import Deadline, Request
 from .http_connection import Endpoint, HttpConnection, RefusedByProxyError
 from .http_message import Headers, NotHttpError, TooLargeError
 from .http_network import Proxy, find_proxy, is_localhost, load_client_certificate, load_trusted_cas
-from .sockets import TLS_ENDED, TLSSocket, describe_tls_error
+from .sockets import TLS_EOF_ERRORS, TLSSocket, describe_tls_error
 
 MAX_BODY_SIZE: Final = 4 * 1024 * 1024  # a Secret of Kubernetes and an entry of OpenBao hold at most 1 MiB
 _MAX_IDLE: Final = 8  # `flow.workers` has as many threads
@@ -60,13 +60,13 @@ class HttpClient:
     """A thread-safe pool of keep-alive connections.
 
     Args:
-        authorities: the certificate authorities to trust, in place of the system's; see
+        ca_certs: the certificate authorities to trust, in place of the system's; see
             `http_network.load_trusted_cas`.
-        more_authorities: additional CAs to trust, in the same formats.
+        extra_ca_certs: additional CAs to trust, in the same formats.
         certificate: a client certificate and its unencrypted key; see `http_network.load_client_certificate`.
         proxy: the host and port of a CONNECT proxy; by default, taken from the environment.
-        like_requests: see `http_network.find_proxy`.
-        name: the host name to verify certificates against; by default, the URL's host.
+        use_system_proxy: see `http_network.find_proxy`.
+        server_hostname: the host name to verify certificates against; by default, the URL's host.
         unix_socket: the path that all ``http://`` requests go to, whatever their host.
         untrusted_hint: replaces the usual hint when a server's certificate is not trusted.
 
@@ -76,23 +76,23 @@ class HttpClient:
     def __init__(
         self,
         *,
-        authorities: str | None = None,
-        more_authorities: Sequence[str] = (),
+        ca_certs: str | None = None,
+        extra_ca_certs: Sequence[str] = (),
         certificate: tuple[str, str] | None = None,
         proxy: tuple[str, int] | Proxy | None = None,
-        like_requests: bool = False,
-        name: str | None = None,
+        use_system_proxy: bool = False,
+        server_hostname: str | None = None,
         unix_socket: str | None = None,
         untrusted_hint: str | None = None,
     ) -> None:
-        self.authorities = authorities
+        self.ca_certs = ca_certs
         self.unix_socket = unix_socket
         self.untrusted_hint = untrusted_hint
-        self._more_authorities = more_authorities
+        self._extra_ca_certs = extra_ca_certs
         self._certificate = certificate
         self._proxy = None if proxy is None else Proxy(*proxy)
-        self._like_requests = like_requests
-        self._name = name
+        self._use_system_proxy = use_system_proxy
+        self._name = server_hostname
         self._context: ssl.SSLContext | None = None
         self._idle: list[HttpConnection] = []
         self._pid = os.getpid()
@@ -106,7 +106,7 @@ class HttpClient:
         while self._idle:
             self._idle.pop().close()
 
-    def take(self, origin: Endpoint) -> HttpConnection:
+    def acquire_connection(self, origin: Endpoint) -> HttpConnection:
         """Return an idle connection, or a new one that is not connected yet."""
         if self._pid != os.getpid():  # a forked child: the connections are still the parent's
             self._pid, self._idle = os.getpid(), []
@@ -121,10 +121,10 @@ class HttpClient:
                 connection.close()
         if not origin.secure:
             return HttpConnection(origin, None, self._proxy, unix_socket=self.unix_socket)
-        proxy = self._proxy or find_proxy(origin.host, origin.port, like_requests=self._like_requests)
+        proxy = self._proxy or find_proxy(origin.host, origin.port, use_system_proxy=self._use_system_proxy)
         return HttpConnection(origin, self._tls(), proxy, self._name)
 
-    def keep(self, connection: HttpConnection) -> None:
+    def release_connection(self, connection: HttpConnection) -> None:
         """Return a connection to the pool, after its response was read completely."""
         if len(self._idle) < _MAX_IDLE and self._pid == os.getpid():
             self._idle.append(connection)
@@ -137,7 +137,7 @@ class HttpClient:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.sslsocket_class = TLSSocket
             try:
-                for authorities in (self.authorities, *self._more_authorities):
+                for authorities in (self.ca_certs, *self._extra_ca_certs):
                     load_trusted_cas(context, authorities)
                 if self._certificate is not None:
                     load_client_certificate(context, *self._certificate)
@@ -191,8 +191,8 @@ class HttpRequest(Request[HttpResponse]):
         return await run_in_worker(self.perform, self._deadline)
 
     def perform(self) -> HttpResponse:
-        connection = self._client.take(self._origin)
-        connection.begin(self._deadline)
+        connection = self._client.acquire_connection(self._origin)
+        connection.set_deadline(self._deadline)
         failure: FactoryWagerError
         sent = False
         try:
@@ -202,7 +202,7 @@ class HttpRequest(Request[HttpResponse]):
             if head.closes_connection:
                 connection.close()
             else:
-                self._client.keep(connection)
+                self._client.release_connection(connection)
             return HttpResponse(head.status, head.headers, body)
         except (OSError, ValueError, NotHttpError, TooLargeError) as error:
             failure = error if isinstance(error, StoreError) else self._translate_error(error, sent, connection.proxy)
@@ -235,7 +235,7 @@ class HttpRequest(Request[HttpResponse]):
                 "SSL_CERT_FILE"
             )
             return PlatformError(describe_tls_error(error, host), hint=hint)
-        if isinstance(error, TLS_ENDED):
+        if isinstance(error, TLS_EOF_ERRORS):
             return UnavailableError.for_now(f"request to {host} failed: the server closed the connection", hint=hint)
         if isinstance(error, ssl.SSLError):
             return PlatformError(describe_tls_error(error, host))

@@ -77,7 +77,7 @@ class HttpConnection:
         self._sock: Any = None
         self._incoming: ReceiveBuffer
 
-    def begin(self, deadline: Deadline) -> None:
+    def set_deadline(self, deadline: Deadline) -> None:
         """Put everything from now on under this deadline."""
         self._deadline = deadline
         if self._sock is not None:
@@ -115,7 +115,7 @@ class HttpConnection:
         if self.proxy is not None:
             self._open_tunnel(self.proxy, sock)
         if self._context is not None:
-            sock.limit()  # a handshake may take as long as the timeout of the socket that it begins on
+            sock.apply_deadline()  # a handshake may take as long as the timeout of the socket that it begins on
             self._sock = self._context.wrap_socket(sock, server_hostname=encode_hostname(self._name))
             self._sock.deadline = self._deadline
         self._incoming = ReceiveBuffer(self._sock)

@@ -52,7 +52,7 @@ class Headers:
         return self._fields.get(name.lower(), default)
 
     @property
-    def now(self) -> float:
+    def server_time(self) -> float:
         """The time at the server when it answered, in seconds since 1970; this machine's time if it did not tell."""
         from email.utils import parsedate_to_datetime
 

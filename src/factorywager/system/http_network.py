@@ -44,22 +44,22 @@ class Proxy(NamedTuple):
         return f"<proxy {self.host}:{self.port}>"
 
 
-def find_proxy(host: str, port: int, *, like_requests: bool) -> Proxy | None:
+def find_proxy(host: str, port: int, *, use_system_proxy: bool) -> Proxy | None:
     """The proxy through which a server is reached with TLS; ``None`` if there is none, or none for this server.
 
     Args:
-        like_requests: whether to also read the system's proxy settings on macOS and Windows, and to use the proxy
+        use_system_proxy: whether to also read the system's proxy settings on macOS and Windows, and to use the proxy
             for localhost, as `requests` and boto3 do. Go programs do neither.
 
     Raises:
         ArgumentValueError: it is named in a way that cannot be used.
     """
     url, no_proxy = read_proxy_variables(os.environ)
-    if url is None and like_requests and sys.platform in ("darwin", "win32"):
+    if url is None and use_system_proxy and sys.platform in ("darwin", "win32"):
         from urllib.request import getproxies, proxy_bypass
 
         url = None if proxy_bypass(host) else getproxies().get("https")
-    if not url or matches_no_proxy(host, port, no_proxy) or (not like_requests and is_localhost(host)):
+    if not url or matches_no_proxy(host, port, no_proxy) or (not use_system_proxy and is_localhost(host)):
         return None
     return parse_proxy_url(url, "HTTPS_PROXY")
 

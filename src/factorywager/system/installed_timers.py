@@ -26,14 +26,14 @@ class InstalledTimer(NamedTuple):
     """A timer that runs `vault backup`.
 
     Attributes:
-        words: its command line.
+        argv: its command line.
         log_hint: a clause that tells the user where to find its errors.
         path: the file that defines it; ``None`` for cron.
         skips_runs_during_sleep: whether a run is dropped while the computer sleeps, as in the launchd agents of 1.4.0.
     """
 
     directory: str
-    words: Sequence[str]
+    argv: Sequence[str]
     environment: Mapping[str, str]
     log_hint: str
     path: Path | None = None

@@ -58,13 +58,13 @@ def keyctl(operation: int, *arguments: object) -> int:
     return _call(1, operation, *arguments)
 
 
-def join_new_session_keyring(*, linked: bool = True) -> None:
+def join_new_session_keyring(*, link_user_keyring: bool = True) -> None:
     """Give this process, and what it becomes or starts, a session keyring of its own.
 
     The keys of the login's session keyring stay behind.
 
     Args:
-        linked: whether the user's own keyring is linked to the new one, as pam_keyinit does it.
+        link_user_keyring: whether the user's own keyring is linked to the new one, as pam_keyinit does it.
 
     Raises:
         OSError: the kernel has keyrings and gives no new one.
@@ -73,10 +73,10 @@ def join_new_session_keyring(*, linked: bool = True) -> None:
     if numbers is None:
         return
     if (call("syscall", numbers[1], _JOIN_SESSION, None) or -1) > 0:
-        if linked:
+        if link_user_keyring:
             call("syscall", numbers[1], _LINK, _USER, SESSION)
     elif keyctl(_JOIN_SESSION, None) > 0:  # again, because only this one has an errno
-        if linked:
+        if link_user_keyring:
             keyctl(_LINK, _USER, SESSION)
     else:
         import ctypes

@@ -50,7 +50,7 @@ class NotStartedError(Exception):
         self.hint = hint
 
 
-def replace(program: Program) -> NoReturn:
+def replace_process(program: Program) -> NoReturn:
     """Become the program.
 
     Raises:
@@ -60,11 +60,11 @@ def replace(program: Program) -> NoReturn:
     raise make_start_error(program, execute(program))
 
 
-def drop_inherited_state(*, linked: bool = True) -> None:
+def drop_inherited_state(*, link_user_keyring: bool = True) -> None:
     """Reset what a program must not inherit: the signals that Python ignores, and the session keyring.
 
     Args:
-        linked: see `keyctl.join_new_session_keyring`.
+        link_user_keyring: see `keyctl.join_new_session_keyring`.
 
     Raises:
         NotStartedError: the kernel gives no new session keyring, so that the program would have our keys.
@@ -75,7 +75,7 @@ def drop_inherited_state(*, linked: bool = True) -> None:
     from .keyctl import join_new_session_keyring
 
     try:
-        join_new_session_keyring(linked=linked)
+        join_new_session_keyring(link_user_keyring=link_user_keyring)
     except OSError as error:
         raise NotStartedError(
             f"cannot create a separate kernel keyring for the command ({_describe_error(error)})",

@@ -44,11 +44,11 @@ class ProjectCommandRunner:
             )
         return result.output.removesuffix(b"\n").removesuffix(b"\r")
 
-    def run(self, argv: Sequence[str], deadline: Deadline, *, given: bytes | None = None) -> Flow[ProcessResult]:
+    def run(self, argv: Sequence[str], deadline: Deadline, *, stdin_data: bytes | None = None) -> Flow[ProcessResult]:
         """Run it to its end.
 
         Args:
-            given: its standard input.
+            stdin_data: its standard input.
 
         Raises:
             AccessDeniedError: the project is not allowed to start programs.
@@ -66,5 +66,5 @@ class ProjectCommandRunner:
         if os.path.basename(program) == program:
             program = find_program(program, self._environment)
         command = Command([os.path.join(self._directory, program), *argv[1:]], self._environment, self._directory)
-        result: ProcessResult = yield RunProcess(command, deadline, stdin_data=given)
+        result: ProcessResult = yield RunProcess(command, deadline, stdin_data=stdin_data)
         return result

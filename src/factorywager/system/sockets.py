@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 # The peer has gone, with TLS's word for it or without, as when it is killed: nothing is wrong with TLS, and a later try
 # may succeed (`ssl`, "Exceptions").
-TLS_ENDED: Final = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
+TLS_EOF_ERRORS: Final = (ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
 def describe_tls_error(error: ssl.SSLError, peer: str) -> str:
-    """Why TLS with a peer has failed, as a clause; not for `TLS_ENDED`."""
+    """Why TLS with a peer has failed, as a clause; not for `TLS_EOF_ERRORS`."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"the certificate of {peer} is not trusted: {error.verify_message.rstrip('.').lower()}"
     return f"TLS connection to {peer} failed: {(error.reason or 'unknown error').lower().replace('_', ' ')}"
@@ -36,23 +36,23 @@ class _DeadlineMixin:
 
     deadline: Deadline
 
-    def limit(self) -> None:
+    def apply_deadline(self) -> None:
         remaining = self.deadline.remaining()
         if remaining == 0.0:
             raise TimeoutError
         self.settimeout(remaining)  # type: ignore[attr-defined]
 
     def recv_into(self, *arguments: Any) -> int:
-        self.limit()
+        self.apply_deadline()
         return super().recv_into(*arguments)  # type: ignore[misc, no-any-return]
 
     def send(self, *arguments: Any, **kwargs: Any) -> int:
         """`SSLSocket.sendall` calls it for each piece, and gevent's sockets with a ``timeout``."""
-        self.limit()
+        self.apply_deadline()
         return super().send(*arguments, **kwargs)  # type: ignore[misc, no-any-return]
 
     def sendall(self, *arguments: Any) -> None:
-        self.limit()
+        self.apply_deadline()
         super().sendall(*arguments)  # type: ignore[misc]
 
 
@@ -83,7 +83,7 @@ def dial(host: str, port: int, deadline: Deadline) -> Socket:
         sock = Socket(family, kind, protocol)
         sock.deadline = deadline
         try:
-            sock.limit()
+            sock.apply_deadline()
             sock.connect(target)
         except OSError as error:
             sock.close()
@@ -104,7 +104,7 @@ def dial_unix(path: str, deadline: Deadline) -> Socket:
     sock = Socket(socket.AF_UNIX)
     sock.deadline = deadline
     try:
-        sock.limit()
+        sock.apply_deadline()
         sock.connect(f"\0{path[1:]}" if sys.platform == "linux" and path.startswith("@") else path)
     except OSError as error:
         sock.close()
@@ -132,9 +132,9 @@ class SocketStream:
     """
 
     def __init__(self, host: str, port: int, deadline: Deadline) -> None:
-        self.place = f"{host}:{port}"
+        self.address = f"{host}:{port}"
         self.host = host
-        self.is_untrusted = False  # whether `encrypt` has rejected the server's certificate
+        self.is_untrusted = False  # whether `start_tls` has rejected the server's certificate
         self._deadline = deadline
         try:
             self._socket: Socket | TLSSocket = dial(host, port, deadline)
@@ -148,10 +148,10 @@ class SocketStream:
 
     @property
     def tls(self) -> ssl.SSLSocket | None:
-        """The TLS connection, once `encrypt` has succeeded."""
+        """The TLS connection, once `start_tls` has succeeded."""
         return self._socket if isinstance(self._socket, ssl.SSLSocket) else None
 
-    def encrypt(self, policy: TlsPolicy) -> None:
+    def start_tls(self, policy: TlsPolicy) -> None:
         """Speak TLS from now on.
 
         Raises:
@@ -162,7 +162,7 @@ class SocketStream:
         context = create_tls_context(policy)
         context.sslsocket_class = TLSSocket
         try:
-            self._socket.limit()
+            self._socket.apply_deadline()
             sock: Any = context.wrap_socket(self._socket, server_hostname=encode_hostname(self.host))
         except OSError as error:
             self.is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
@@ -185,28 +185,28 @@ class SocketStream:
         except OSError as error:
             raise self._translate_error(error) from None
         if len(data) < size:
-            raise UnavailableError.for_now(f"{self.place} closed the connection")
+            raise UnavailableError.for_now(f"{self.address} closed the connection")
         return data
 
-    def line(self, max_length: int) -> bytes:
+    def read_line(self, max_length: int) -> bytes:
         """Bytes up to a line's end, without that."""
         try:
             data = self._reader.readline(max_length)
         except OSError as error:
             raise self._translate_error(error) from None
         if not data.endswith(b"\r\n"):
-            raise UnavailableError.for_now(f"{self.place} closed the connection")
+            raise UnavailableError.for_now(f"{self.address} closed the connection")
         return data[:-2]
 
     def _translate_error(self, error: OSError) -> FactoryWagerError:
         if isinstance(error, TimeoutError):
-            return self._deadline.error(f"{self.place} did not respond")
-        if isinstance(error, TLS_ENDED):
-            return UnavailableError.for_now(f"{self.place} closed the connection")
+            return self._deadline.error(f"{self.address} did not respond")
+        if isinstance(error, TLS_EOF_ERRORS):
+            return UnavailableError.for_now(f"{self.address} closed the connection")
         if isinstance(error, ssl.SSLError):
-            return PlatformError(describe_tls_error(error, self.place))
+            return PlatformError(describe_tls_error(error, self.address))
         return UnavailableError.for_now(
-            f"cannot connect to {self.place}: {(error.strerror or 'unknown error').lower()}"
+            f"cannot connect to {self.address}: {(error.strerror or 'unknown error').lower()}"
         )
 
 

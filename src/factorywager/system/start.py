@@ -1,4 +1,4 @@
-"""`start`: the single place where this process starts subprocesses."""
+"""`start_process`: the single place where this process starts subprocesses."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _started: Final[list[ref[subprocess.Popen[bytes]]]] = []
 _starting: Final[list[None]] = []  # has an item for each that is being started
 
 
-def start(
+def start_process(
     command: Command, stdin: int | IO[bytes], stdout: int, stderr: int, *, flags: int = 0
 ) -> subprocess.Popen[bytes]:
     """Start a program: no shell reads its arguments, and it has a session of its own, without a terminal.
@@ -105,7 +105,7 @@ def _run_in_foreground(command: Command, stdin_data: bytes | None) -> subprocess
         raise PlatformError(f"cannot run {os.path.basename(command.argv[0])}: {why}") from None
 
 
-def is_started(pid: int) -> bool:
-    """Whether a child that has ended may be one of `start`, whose status somebody waits for."""
+def is_tracked_child(pid: int) -> bool:
+    """Whether a child that has ended may be one of `start_process`, whose status somebody waits for."""
     processes = [each() for each in tuple(_started)]
     return bool(_starting) or any(each and each.pid == pid and each.returncode is None for each in processes)

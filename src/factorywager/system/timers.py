@@ -63,7 +63,7 @@ class ScheduledCommand(NamedTuple):
         name: the timer's name, which is unique for each directory.
         purpose: the description shown in the scheduler.
         directory: where it runs.
-        words: the command's arguments, without the program.
+        arguments: the command's arguments, without the program.
         environment: the variables to set, because a scheduler has none of those in the user's shell.
 
     .. versionadded:: 1.4
@@ -72,7 +72,7 @@ class ScheduledCommand(NamedTuple):
     name: str
     purpose: str
     directory: str
-    words: Sequence[str]
+    arguments: Sequence[str]
     environment: Mapping[str, str]
     every: Literal["hourly", "daily"] = "hourly"
 
@@ -87,7 +87,7 @@ class ScheduledCommand(NamedTuple):
             UnavailableError: the user has no home directory.
             AccessDeniedError, StorageFullError, PlatformError: they cannot be written.
         """
-        self._require_writable("systemd")
+        self._check_characters("systemd")
         unit_directory = _require_home(config_directory()).parent / "systemd/user"
         purpose = _escape_specifiers(self.purpose.replace("\\", "/"))  # a backslash at the end would continue the line
         units = {
@@ -126,7 +126,7 @@ class ScheduledCommand(NamedTuple):
         Raises:
             ArgumentValueError: a path or a setting has a character that this scheduler cannot hold.
         """
-        self._require_writable(kind)
+        self._check_characters(kind)
         if kind == "cron":
             # the session bus is there, and cron does not pass on where
             runtime = {name: text for name, text in os.environ.items() if name == "XDG_RUNTIME_DIR"}
@@ -152,13 +152,13 @@ class ScheduledCommand(NamedTuple):
         from .scheduled_task import render_task
 
         variables = (f"{name}={text}" for name, text in self.environment.items())
-        argv = _build_command("factorywager.cli.scheduled", *variables, "--", *self.words, "--no-input")
+        argv = _build_command("factorywager.cli.scheduled", *variables, "--", *self.arguments, "--no-input")
         windowless = os.path.join(os.path.dirname(argv[0]), "pythonw.exe")
         if os.path.isfile(windowless):
             argv[0] = windowless
         return render_task(self.purpose, argv, self.directory, hourly=self.every == "hourly")
 
-    def _require_writable(self, kind: str) -> None:
+    def _check_characters(self, kind: str) -> None:
         unwritable = _UNWRITABLE_IN_TASK if kind == "task-scheduler" else _UNWRITABLE
         texts = [("the directory", self.directory), *self.environment.items()]
         for what, text in (*texts, *(("the command", word) for word in self._command)):
@@ -170,7 +170,7 @@ class ScheduledCommand(NamedTuple):
 
     @property
     def _command(self) -> list[str]:
-        return _build_command("factorywager", *self.words)
+        return _build_command("factorywager", *self.arguments)
 
 
 def has_scheduler(kind: str) -> bool:

@@ -13,7 +13,7 @@ from unicodedata import normalize
 
 import pytest
 
-from factorywager.model.ref import VAULT
+from factorywager.model.ref import VAULT_KEYS_SERVICE
 from harness.backups import KEY, back_up
 from harness.command_line import CommandLine
 from harness.disk import fill
@@ -138,9 +138,12 @@ def test_records_whose_key_is_lost_can_be_opened_again(command: CommandLine) -> 
     assert command("set", "token", stdin=b"one").status == 0
     assert command("rotate", "token", "--driver", "generated").status == 0
     back_up(command)
-    keys = [each["name"] for each in json.loads(command("list", "--service", VAULT, "--internal", "--json").out)]
+    keys = [
+        each["name"]
+        for each in json.loads(command("list", "--service", VAULT_KEYS_SERVICE, "--internal", "--json").out)
+    ]
     for name in keys:
-        assert command("delete", name, "--service", VAULT, "--internal", "--yes").status == 0
+        assert command("delete", name, "--service", VAULT_KEYS_SERVICE, "--internal", "--yes").status == 0
     for copy in Path(command.env["FACTORYWAGER_HOME"]).glob("*/*/*.copy"):  # which the vault opens by itself
         copy.unlink()
     assert command("rotate", "token", "--undo").status != 0

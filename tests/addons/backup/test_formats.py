@@ -23,8 +23,8 @@ SIZES = [0, 1, (1 << 16) - 1, 1 << 16, (1 << 16) + 1, 200_000]  # a chunk has 64
 
 def sealed(text: bytes, recipient: keys.Recipient) -> bytes:
     sealing = file.AgeEncryptor([recipient])
-    pieces = [piece for at in range(0, len(text), 7777) for piece in sealing.add(text[at : at + 7777])]
-    return b"".join([sealing.header, *pieces, sealing.end()])
+    pieces = [piece for at in range(0, len(text), 7777) for piece in sealing.update(text[at : at + 7777])]
+    return b"".join([sealing.header, *pieces, sealing.finalize()])
 
 
 def unsealed(data: bytes, identity: keys.Identity) -> bytes:
@@ -110,7 +110,7 @@ def test_a_header_is_accepted_if_rage_accepts_it(case: str) -> None:
         "an extra argument": [Edited(key.public, "more"), key.public],
     }[case]
     sealing = file.AgeEncryptor(recipients)
-    data = b"".join([sealing.header, *sealing.add(b"text"), sealing.end()])
+    data = b"".join([sealing.header, *sealing.update(b"text"), sealing.finalize()])
     theirs = [pyrage.x25519.Identity.from_str(str(key))]
     if case == "unknown type":
         assert unsealed(data, key) == pyrage.decrypt(data, theirs) == b"text"

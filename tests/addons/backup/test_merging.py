@@ -42,8 +42,8 @@ def _whole(history: list[Value]) -> FullEntry:
 
 
 def _texts(whole: FullEntry) -> list[str]:
-    assert whole.present is not None
-    return [each.value.reveal() for each in (*whole.former, whole.present)]
+    assert whole.current is not None
+    return [each.value.reveal() for each in (*whole.former, whole.current)]
 
 
 def _model(here: list[Value], there: list[Value]) -> tuple[RestoreOutcome, list[str]]:
@@ -99,8 +99,8 @@ def test_a_vault_has_then_what_the_rule_says(tmp_path: Path) -> None:
 
 def test_a_store_that_keeps_whole_seconds_is_not_newer_within_one() -> None:
     there = _whole([Value(1, "a")])
-    assert there.present is not None
-    date = there.present.written
+    assert there.current is not None
+    date = there.current.written
     assert date is not None
     here = FullEntry(_REF, Former(Secret("b"), date.replace(microsecond=0)))
     assert merge_entry(here, there).fate is RestoreOutcome.CONFLICT
@@ -113,7 +113,9 @@ def test_a_value_without_a_date_stays() -> None:
 
 
 def test_a_value_that_cannot_be_read_any_more_is_brought_back() -> None:
-    made = merge_entry(FullEntry(_REF, None, [Former(Secret("a"), _FIRST)], _FIRST, lost=1), _whole([Value(1, "b")]))
+    made = merge_entry(
+        FullEntry(_REF, None, [Former(Secret("a"), _FIRST)], _FIRST, unreadable_count=1), _whole([Value(1, "b")])
+    )
     assert made.fate is RestoreOutcome.RESTORED
     assert made.whole is not None
     assert _texts(made.whole) == ["a", "b"]

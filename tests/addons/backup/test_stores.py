@@ -19,7 +19,7 @@ from factorywager.addons.backup.merging import RestoreOutcome
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import AUDIT, TEAM, VAULT
+from factorywager.model.ref import AUDIT_SERVICE, TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE
 from factorywager.stores.memory import MemoryStore, ProcessMemory
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options
@@ -90,7 +90,7 @@ def test_a_clock_that_was_ahead_makes_no_old_value_the_newest(tmp_path: Path, mo
 def test_the_keys_of_this_program_come_along_where_something_needs_them(tmp_path: Path) -> None:
     old, new = Computer(tmp_path / "old"), Computer(tmp_path / "new")
     old.put("token", "one")
-    keys = [Ref(TEAM, "key"), Ref(VAULT, "of-records"), Ref(AUDIT, "of-a-log")]
+    keys = [Ref(TEAM_KEYS_SERVICE, "key"), Ref(VAULT_KEYS_SERVICE, "of-records"), Ref(AUDIT_SERVICE, "of-a-log")]
     for ref in keys:
         run(old.operations.internally("a test").set(ref, Secret("made up")))
     old.back_up(tmp_path / "file")

@@ -10,13 +10,15 @@ import pytest
 from factorywager.addons.broker.credential import BrokerCredential
 from factorywager.addons.broker.placeholder import make_placeholder
 from factorywager.addons.broker.response_masker import ResponseMasker, build_replacements
-from factorywager.detection.tokens import GENERAL, TOKENS, identify_token
+from factorywager.detection.tokens import GENERIC_TOKENS, TOKENS, identify_token
 from factorywager.project.kinds.encoded import parse_issuer
 
 _SLACK = "xoxb-123456789012-1234567890123-MadeUpMadeUpMadeUp7Qb2aZ"
 
 
-@pytest.mark.parametrize("issuer", sorted({parse_issuer(token.name) for token in TOKENS if token not in GENERAL}))
+@pytest.mark.parametrize(
+    "issuer", sorted({parse_issuer(token.name) for token in TOKENS if token not in GENERIC_TOKENS})
+)
 def test_every_issuer_s_placeholder_passes_for_its_token(issuer: str) -> None:
     text = make_placeholder("TOKEN", issuer=issuer)
     patterns = [token.pattern for token in TOKENS if parse_issuer(token.name) == issuer]

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from factorywager.detection.tokens import APIS, TOKENS
+from factorywager.detection.tokens import ISSUER_API_PATTERNS, TOKENS
 from factorywager.model.fields import InvalidValueError
 from factorywager.project.kinds.encoded import parse_issuer
 from factorywager.project.manifest.requests import RULE_PATTERN, describe_as_rule, parse_host, parse_request_rule
@@ -184,5 +184,5 @@ def test_a_host_alone_is_a_host() -> None:
 
 
 def test_the_apis_belong_to_issuers_and_are_rules() -> None:
-    assert APIS.keys() <= {parse_issuer(token.name) for token in TOKENS}
-    assert {str(parse_request_rule(text)) for text in APIS.values()} == set(APIS.values())
+    assert ISSUER_API_PATTERNS.keys() <= {parse_issuer(token.name) for token in TOKENS}
+    assert {str(parse_request_rule(text)) for text in ISSUER_API_PATTERNS.values()} == set(ISSUER_API_PATTERNS.values())

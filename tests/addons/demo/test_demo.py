@@ -21,7 +21,7 @@ from factorywager.cli import main as module
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import NAMES, load
 from factorywager.errors import PlatformError
-from factorywager.model.ref import DEMO, VAULT
+from factorywager.model.ref import DEMO_SERVICE, VAULT_KEYS_SERVICE
 from harness.command_line import CommandLine
 from harness.process import Process, eventually
 from harness.servers.bus import Bus
@@ -87,7 +87,7 @@ def test_it_shows_each_command_and_what_that_prints(command: CommandLine) -> Non
         "  Undid the import: restored .env; removed factorywager.toml.",
     ):
         assert line in lines
-    assert any(line.startswith(f"  # API_TOKEN=fw://{DEMO}.") for line in lines)
+    assert any(line.startswith(f"  # API_TOKEN=fw://{DEMO_SERVICE}.") for line in lines)
 
 
 def test_every_command_and_call_that_it_shows_exists() -> None:
@@ -198,7 +198,7 @@ def _kill_a_command(program: Process) -> None:
     ],
     ids=["a killed command", "SIGINT", "SIGTERM", "SIGHUP"],
 )
-@pytest.mark.parametrize("service", [VAULT, DEMO])
+@pytest.mark.parametrize("service", [VAULT_KEYS_SERVICE, DEMO_SERVICE])
 def test_it_empties_the_keyring_if_it_is_ended(
     service: str, end: Callable[[Process], None], status: int, filled: GnomeKeyring, command: CommandLine
 ) -> None:
@@ -209,7 +209,7 @@ def test_it_empties_the_keyring_if_it_is_ended(
 
 @pytest.mark.long
 def test_it_names_what_is_left_in_a_keyring_that_stops_answering(filled: GnomeKeyring, command: CommandLine) -> None:
-    program = _started_until(DEMO, filled, command, "--timeout", "1")
+    program = _started_until(DEMO_SERVICE, filled, command, "--timeout", "1")
     filled.freeze()
     assert program.wait() != 0
     filled.thaw()

@@ -18,10 +18,10 @@ import pytest
 
 from addons.forwarding.conftest import LOGIN, MANIFEST, PASSWORD, TOKEN, Machines
 from factorywager.blocking import Secrets
-from factorywager.cli.main import run_line
+from factorywager.cli.main import run_command_line
 from factorywager.cli.output import Output
 from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, UnavailableError
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.forwarded.protocol import MAX_REQUEST
 from factorywager.system.sockets import dial_unix
 from harness import team
@@ -245,7 +245,7 @@ def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines:
 
 
 def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines, serve: Serve) -> None:
-    machines.store(HELPERS, {"git:https://u@laptop.example": LOGIN})
+    machines.store(HELPERS_SERVICE, {"git:https://u@laptop.example": LOGIN})
     there = serve("--secret", "git:https://laptop.example")
     (machines.home / ".git-credentials").write_text("https://u:madeUpServerLogin7@server.example\n")
     script = """
@@ -271,7 +271,7 @@ def test_a_project_takes_one_request(
     monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
     monkeypatch.chdir(machines.checkout)
     with patch("factorywager.stores.forwarded.store.dial_unix", wraps=dial_unix) as dial:
-        assert run_line(["export"], Output(), False) == 0
+        assert run_command_line(["export"], Output(), False) == 0
     assert dial.call_count == 1
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from addons.forwarding.conftest import LOGIN, PASSWORD, TOKEN, Machines
 from addons.rotation.test_ssh import Server
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import Done
 from harness.pages.transcript import check_transcripts
@@ -86,7 +86,7 @@ def test_the_guide_s_example(box: Box, machines: Machines) -> None:
 
 
 def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: Machines) -> None:
-    machines.store(HELPERS, {"git:https://u@git.example": LOGIN, "git:https://other.example": "made-up-other"})
+    machines.store(HELPERS_SERVICE, {"git:https://u@git.example": LOGIN, "git:https://other.example": "made-up-other"})
     script = """
         fw run -- printenv API_TOKEN; fw get DB_PASSWORD
         python -c 'from factorywager.blocking import Secrets; print(Secrets().get("com.example.shop", "api-token"))'
@@ -185,7 +185,7 @@ def test_the_profile_is_passed_on(box: Box, machines: Machines) -> None:
 def test_protected_values_take_one_prompt(box: Box, machines: Machines) -> None:
     vault = VaultStore()
     protect(vault, "com.example.shop", "api-token", TOKEN)
-    protect(vault, HELPERS, "git:https://git.example", LOGIN)
+    protect(vault, HELPERS_SERVICE, "git:https://git.example", LOGIN)
     vault.close()
     assert box("box", "echo ran")[:2] == (5, b"")
     words = ["ssh", "-F", str(box.config), "--secret", "git:https://git.example", "box", "fw get API_TOKEN"]

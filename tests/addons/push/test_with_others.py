@@ -8,7 +8,7 @@ from contextlib import closing
 import pytest
 
 from factorywager.formats.age.keys import PrivateKey
-from factorywager.model.home import default_home
+from factorywager.model.home import default_vault_directory
 from factorywager.stores.vault.store import VaultStore
 from harness.protection import PASSPHRASE, create_key
 
@@ -84,7 +84,7 @@ def test_a_protected_value_is_unlocked_only_to_be_sent(shop, tmp_path):
     answer = f'case $line in GETPIN) echo >> {prompts}; echo "D {PASSPHRASE}";; esac'
     pinentry.write_text(f"#!/bin/sh\necho OK\nwhile read -r line; do {answer}; echo OK; done\n")
     pinentry.chmod(0o755)
-    with closing(VaultStore(default_home())) as store:
+    with closing(VaultStore(default_vault_directory())) as store:
         create_key(store, str(pinentry))
     shop.command.env["DISPLAY"] = ":made-up"
     shop.fw("protect MAIL_PASSWORD STRIPE_SECRET_KEY --profile production")

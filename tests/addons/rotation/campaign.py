@@ -200,7 +200,7 @@ def _messages() -> int:
 
 
 def _open(make: Make, ref: Ref) -> list[Any]:
-    return [each for each in run(rotations(make).journals()) if each.unfinished and each.items[0].ref == ref]
+    return [each for each in run(rotations(make).journals()) if each.is_unfinished and each.items[0].ref == ref]
 
 
 def _dying(make: Make, step: int, messages: int) -> Make:

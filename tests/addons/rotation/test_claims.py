@@ -17,7 +17,7 @@ from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import ROTATIONS
+from factorywager.model.ref import ROTATIONS_SERVICE
 from factorywager.operations import Operations
 from factorywager.records.journal import Stage
 from factorywager.stores.openbao.store import OpenBaoStore
@@ -89,14 +89,14 @@ def test_one_machine_at_a_time(machines: tuple[Machine, Machine], door: Door) ->
     with other as rotations:
         assert run(rotations.rotate(RotationTask(REF, "door", {}))).stage is Stage.DONE
     assert door.accepts(_stored(one))
-    assert run(one.operations.internally("a test").list(ROTATIONS)) == []
+    assert run(one.operations.internally("a test").list(ROTATIONS_SERVICE)) == []
 
 
 def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
     with one as rotations:
         journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
-    run(other.operations.internally("a test").delete(Ref(ROTATIONS, "com.example.shared/login")))
+    run(other.operations.internally("a test").delete(Ref(ROTATIONS_SERVICE, "com.example.shared/login")))
     with other as rotations:
         run(rotations.rotate(RotationTask(REF, "door", {})))
     now = _stored(other)
@@ -110,7 +110,10 @@ def test_a_machine_that_was_thought_to_be_gone_does_no_more(machines: tuple[Mach
 
 def test_a_claim_without_a_number_is_read_and_a_later_one_is_not(machines: tuple[Machine, Machine], door: Door) -> None:
     one, other = machines
-    claim, internally = Ref(ROTATIONS, "com.example.shared/login"), one.operations.internally("a test").declared()
+    claim, internally = (
+        Ref(ROTATIONS_SERVICE, "com.example.shared/login"),
+        one.operations.internally("a test").declared(),
+    )
     with one as rotations:
         journal = run(rotations.rotate(RotationTask(REF, "door", {}, overlap=3600)))
     said = json.loads(run(internally.require(claim)).reveal())

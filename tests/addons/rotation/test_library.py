@@ -14,7 +14,7 @@ from factorywager.addons.rotation.drivers.generated import Generated
 from factorywager.errors import NotFoundError
 from factorywager.flow import Deadline, Flow, Work
 from factorywager.model import Secret
-from factorywager.model.home import records_home
+from factorywager.model.home import records_directory
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.files.lock import FileLock
 from harness.process import WAIT_TIMEOUT, eventually
@@ -65,7 +65,7 @@ def test_a_canceled_rotation_keeps_others_out_until_its_call_has_ended(
     store("key", "made-up")
     monkeypatch.setattr(Generated, "install", install)
     asyncio.run(work())
-    lock = FileLock(f"{records_home('rotations', 'vault')}/lock")
+    lock = FileLock(f"{records_directory('rotations', 'vault')}/lock")
     assert not lock.try_acquire()
     answered.set()
     eventually(lock.try_acquire, "the lock is free")

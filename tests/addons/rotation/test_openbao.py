@@ -153,7 +153,7 @@ def test_a_token_that_may_not_make_another_one_like_itself(server: Development) 
     run(mine.rotate(RotationTask(tokens["periodic"], "openbao", {"admin": "admin"})))
     assert Api(server.port, stored(tokens["periodic"]))("GET", "auth/token/lookup-self")[1]["data"]["period"] == 3600
     assert Api(server.port, stored(tokens["ending"]))("GET", "auth/token/lookup-self")[0] == 200
-    assert not [each for each in run(mine.journals()) if each.unfinished]
+    assert not [each for each in run(mine.journals()) if each.is_unfinished]
 
 
 def test_a_new_secret_id_has_the_limits_of_the_old_one(server: Development) -> None:

@@ -114,7 +114,7 @@ def test_an_admin_who_may_not_end_sessions(server: Postgres) -> None:
             with pytest.raises(PlatformError, match="pg_signal_backend") as raised:
                 run(mine.rotate(RotationTask(ref, "postgresql", options, leaked=True)))
             server.query(str(raised.value.hint).split("`")[1])
-            (journal,) = [each for each in run(mine.journals()) if each.unfinished]
+            (journal,) = [each for each in run(mine.journals()) if each.is_unfinished]
             assert run(mine.resume(journal)).stage is Stage.DONE
             with pytest.raises((PlatformError, UnavailableError)):
                 session.query("select 1")

@@ -136,7 +136,7 @@ def test_sarif_has_the_shape_that_its_standard_gives_it(command: CommandLine) ->
     assert helps == {
         "stored/plain": None,
         "unknown/GitHub personal access token": next(
-            t.revoke for t in TOKENS if t.name == "GitHub personal access token"
+            t.revoke_hint for t in TOKENS if t.name == "GitHub personal access token"
         ),
     }
     place = run["results"][0]["locations"][0]["physicalLocation"]
@@ -240,7 +240,7 @@ def test_how_a_credential_is_revoked_is_said_wherever_one_is_reported(command: C
     require("git")
     (command.directory / "f").write_text(f"token = '{stored}'\nother = '{unknown}'\n")
     command.shell("git init --quiet && git add f && git -c user.name=n -c user.email=e commit --quiet -m one")
-    by_name = {token.name: token.revoke for token in TOKENS}
+    by_name = {token.name: token.revoke_hint for token in TOKENS}
     github, npm = by_name["GitHub personal access token"], by_name["npm token"]
     done = command("scan", "--unknown", "f")
     assert f"To revoke com.factorywager.cli/token: {github}" in done.err

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.detection.tokens import GENERAL, TOKENS
+from factorywager.detection.tokens import GENERIC_TOKENS, TOKENS
 from factorywager.matching.detector import SecretDetector
 from harness.parts import require
 from harness.planted import credentials, logins, places
@@ -98,7 +98,7 @@ def test_the_password_of_a_login_needs_no_name(times: int, found: Found) -> None
 
 def test_every_shape_that_is_known_is_found(found: Found) -> None:
     chance = random.Random(SEED)
-    kinds = [token for token in TOKENS if token not in GENERAL]
+    kinds = [token for token in TOKENS if token not in GENERIC_TOKENS]
     _nearly_all(((token.name, f"it is {credentials.drawn(token.pattern, chance)} here") for token in kinds), found)
 
 

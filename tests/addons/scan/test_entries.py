@@ -20,7 +20,7 @@ from factorywager.addons.scan.stored_values import TOO_SHORT, SkippedEntry, Stor
 from factorywager.cli.command_session import CommandSession
 from factorywager.cli.options import CommonOptions
 from factorywager.cli.output import Output
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from factorywager.detection.common_words import is_common_word
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow, blocking
@@ -123,14 +123,14 @@ def test_what_is_not_searched_for_is_said_with_what_to_do(command: CommandLine) 
         assert command("set", name, stdin=value.encode()).status == 0
     (command.directory / "f").write_text("warning 1234\n" * 1000)
     done = command("scan", "f")
-    assert done.status == EXIT_UNSEARCHED
+    assert done.status == EXIT_SCAN_INCOMPLETE
     assert done.err.endswith("but the scan is incomplete (searched 1 file; 2 secrets skipped, see --verbose).\n")
     assert "--only NAME" in done.err
     assert "com.factorywager.cli/log-level" in done.err
     assert "com.factorywager.cli/pin" in done.err
     assert "there are no secrets to search for" in done.err
     page = command("prove", "f")
-    assert page.status == EXIT_UNSEARCHED
+    assert page.status == EXIT_SCAN_INCOMPLETE
     assert page.out.decode().startswith("Inconclusive: there were no secrets to search for")
     assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.out.decode()
     made = json.loads(command("prove", "--json", "f").out)
@@ -161,7 +161,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
         command("set", "token", stdin=f"madeup_later_0123456789_{number}".encode())
     for forgotten in (True, False, True):
         later = command("scan", "f")
-        assert later.status == (EXIT_UNSEARCHED if forgotten else 0)
+        assert later.status == (EXIT_SCAN_INCOMPLETE if forgotten else 0)
         assert ("the leaked value of com.factorywager.cli/token because it is no longer" in later.err) is forgotten
         assert json.loads(command("prove", "--json", "f").out)["clean"] is not forgotten
         assert ("leaked" in command("status").out.decode()) is forgotten

@@ -218,7 +218,7 @@ def test_a_report_without_its_signature_is_refused(command: CommandLine) -> None
 def test_the_private_key_is_never_shown(command: CommandLine) -> None:
     _key(command)
     outputs = [command("prove", "work", *form) for form in ((), ("--json",), ("--html",))]
-    key = command("get", signing.KEY.name, "--service", signing.KEY.service).out.strip()
+    key = command("get", signing.SIGNING_KEY_REF.name, "--service", signing.SIGNING_KEY_REF.service).out.strip()
     assert len(key) == 64
     for done in outputs:
         assert key not in done.out
@@ -250,7 +250,7 @@ def reports(operations: Operations, keep: Callable[..., None], tmp_path: Path) -
 def test_no_byte_can_be_another(form: str, reports: dict[str, bytes], operations: Operations) -> None:
     """One bit of every byte, with the store and with the public key alone."""
     raw = reports[form]
-    signer = blocking.run(signing.obtain(operations))
+    signer = blocking.run(signing.get_or_create(operations))
     key = signer.public
     signer.wipe()
 

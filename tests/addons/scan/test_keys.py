@@ -36,7 +36,7 @@ def run(operations: Operations, keep: Callable[..., None], tmp_path: Path) -> Ca
 
 
 def _has_key(operations: Operations) -> bool:
-    return blocking.run(operations.exists(keys.KEY))
+    return blocking.run(operations.exists(keys.FINGERPRINT_KEY_REF))
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_a_writing_command_makes_the_key_that_later_scans_use(
     one, other = run(scan), run(scan)
     assert one.key_id is not None
     assert one.findings == other.findings
-    blocking.run(operations.internally("a test").delete(keys.KEY))
+    blocking.run(operations.internally("a test").delete(keys.FINGERPRINT_KEY_REF))
     run(maker)
     assert run(scan).key_id not in (None, one.key_id)
 
@@ -146,9 +146,9 @@ def test_what_a_later_version_made_is_refused_with_advice(
     assert caught.value.hint == "upgrade factorywager"
     with pytest.raises(UnavailableError, match="report: written by a newer version of factorywager"):
         sealing.parse_report(report.encode(), "report")
-    for key in (keys.KEY, signing.KEY):
+    for key in (keys.FINGERPRINT_KEY_REF, signing.SIGNING_KEY_REF):
         blocking.run(operations.internally("a test").set(key, Secret("2:" + "0" * 64)))
-    for obtain in (keys.find, keys.obtain, signing.find, signing.obtain):
+    for obtain in (keys.find, keys.get_or_create, signing.find, signing.get_or_create):
         with pytest.raises(UnavailableError, match="written by a newer version of factorywager"):
             blocking.run(obtain(operations))
 
@@ -173,7 +173,7 @@ def test_the_keys_of_the_program_are_not_searched_for(
     operations: Operations, run: Callable[..., Any], tmp_path: Path
 ) -> None:
     run(scan_for_baseline)
-    with blocking.run(operations.require(keys.KEY)).lease() as key:
+    with blocking.run(operations.require(keys.FINGERPRINT_KEY_REF)).lease() as key:
         (tmp_path / "tree" / "key").write_bytes(bytes(key))
     report = run(scan)
     assert [each.refs for each in report.findings] == [(Ref("com.example.scan", "entry"),)]

@@ -106,7 +106,7 @@ def test_copies_that_are_written_alike_are_compared_with_the_first(
     assert len(every) == _HITS
     some = searcher.search(text, most=100)
     assert some[:100] == every[:100]
-    assert some[100:] == [every[-1]._replace(more=_HITS - 101)]
+    assert some[100:] == [every[-1]._replace(omitted_copies=_HITS - 101)]
     assert len(compared) < _HITS / 10
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -197,7 +197,7 @@ def test_what_was_left_out_stands_beside_the_result_in_every_form(gap: str, comm
     leave_out(command)
     sentence = f"; skipped: {told}"
     done = command("scan", "work")
-    assert done.status == (EXIT_UNSEARCHED if is_open else 0)
+    assert done.status == (EXIT_SCAN_INCOMPLETE if is_open else 0)
     assert re.search(r"(?m)^No plaintext copies .*; 1 (secret|path) (skipped|excluded), see --verbose\)\.$", done.err)
     assert ("but the scan is incomplete" in done.err) is is_open
     assert told.partition("(")[2].rstrip(")") in command("scan", "work", "--verbose").err

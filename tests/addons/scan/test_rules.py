@@ -13,7 +13,7 @@ import pytest
 from factorywager.addons.scan.files import FileLimits
 from factorywager.addons.scan.finding import ExclusionCount
 from factorywager.addons.scan.scan import ScanReport
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 from harness.pages.reference import problems
 
@@ -78,7 +78,7 @@ def test_what_leaves_out_everything_proves_nothing(command: CommandLine, tree: P
     for options in (["--exclude", "*"], ["--since", "1h", "--exclude", "vendor"]):
         os.utime(tree / "fine", (0, 0))
         done = command("prove", str(tree), *options)
-        assert done.status == EXIT_UNSEARCHED
+        assert done.status == EXIT_SCAN_INCOMPLETE
         assert done.out.decode().startswith("Inconclusive: everything was excluded")
 
 

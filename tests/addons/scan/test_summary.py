@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 
 _VALUE = "q8Zr2mVx71LpKd93hTw0"
@@ -28,7 +28,7 @@ def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command
     (command.directory / "work" / "a.7z").write_bytes(b"7z\xbc\xaf\x27\x1c" + bytes(64))
     done = command("scan", "work")
     summary, path = done.err.splitlines()
-    assert done.status == EXIT_UNSEARCHED
+    assert done.status == EXIT_SCAN_INCOMPLETE
     assert summary.startswith("No plaintext copies of 1 secret found, but the scan is incomplete")
     assert path == "Skipped work/a.7z: unsupported archive format: 7z"
 

@@ -13,7 +13,7 @@ from factorywager.addons.scan.scan import ScanReport
 from factorywager.detection.tokens import TOKENS
 from factorywager.formats.classification import find_suspicion
 from factorywager.matching import detector
-from factorywager.matching.detector import ASSIGNED
+from factorywager.matching.detector import ASSIGNMENT_KIND
 from harness.planted.credentials import drawn
 
 Search = Callable[..., ScanReport]
@@ -80,7 +80,7 @@ def test_the_engine_takes_every_shape(search: Search, tmp_path: Path) -> None:
 )
 def test_random_values_behind_telling_names(line: str, found: bool, search: Search, tmp_path: Path) -> None:
     (tmp_path / "f").write_text(f"first\n{line}\n")
-    assert _kinds(search(tmp_path, unknown=True)) == ([(2, ASSIGNED)] if found else [])
+    assert _kinds(search(tmp_path, unknown=True)) == ([(2, ASSIGNMENT_KIND)] if found else [])
 
 
 @pytest.mark.long

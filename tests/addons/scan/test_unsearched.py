@@ -11,7 +11,7 @@ import pytest
 
 from factorywager import MemoryStore, Ref, Secret
 from factorywager.addons.scan.scan import Scope, scan
-from factorywager.cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from factorywager.flow import blocking
 from factorywager.operations import Operations
 from harness.command_line import CommandLine
@@ -72,10 +72,10 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
     path = _make(kind, command.directory)
     for paths in ([path], ["clean", path], [path, "clean"]):
         done = command("scan", *paths)
-        assert done.status == EXIT_UNSEARCHED
+        assert done.status == EXIT_SCAN_INCOMPLETE
         assert f"cannot search {path}" in done.err
         done = command("prove", "--json", *paths)
-        assert done.status == EXIT_UNSEARCHED
+        assert done.status == EXIT_SCAN_INCOMPLETE
         report = json.loads(done.out)
         assert problems("prove", report) == []
         assert report["complete"] is False
@@ -137,7 +137,7 @@ def test_no_baseline_is_written_from_a_part(command: CommandLine) -> None:
 
 def test_a_place_that_was_named_is_demanded(command: CommandLine) -> None:
     done = command("scan", "--places", "git", "clean")
-    assert done.status == EXIT_UNSEARCHED
+    assert done.status == EXIT_SCAN_INCOMPLETE
     assert "cannot search git" in done.err
     assert command("scan", "clean").status == 0
     assert command("scan", "--places", "none", "clean").status == 0

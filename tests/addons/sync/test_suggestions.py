@@ -6,7 +6,7 @@ import pytest
 
 from factorywager.addons.sync.remote import SyncRemote, select_remote
 from factorywager.errors import ArgumentValueError, NotFoundError
-from factorywager.stores.registry import open_named
+from factorywager.stores.registry import open_store_by_name
 
 
 @pytest.mark.parametrize(
@@ -23,6 +23,6 @@ def test_unknown_remote(typed: str, hint: str) -> None:
 @pytest.mark.parametrize(("typed", "meant"), [("opnebao", "openbao"), ("kubernetes", "k8s")])
 def test_unknown_store_in_a_reference(typed: str, meant: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        open_named(typed)
+        open_store_by_name(typed)
     assert str(caught.value.hint).startswith(f"did you mean `{meant}`? Available stores: ")
     assert typed not in f"{caught.value} {caught.value.hint}"

@@ -108,7 +108,7 @@ def test_what_a_clipboard_manager_has_taken_over_is_emptied(desktop: XDisplay | 
     value = Secret(VALUE)
     clipboard.put(value)
     desktop.copy(VALUE)
-    eventually(lambda: clipboard.wait(0.1) and not clipboard.serves, "the other program has it")
+    eventually(lambda: clipboard.wait(0.1) and not clipboard.is_serving, "the other program has it")
     assert clipboard.holds(ValueFingerprint(value))
     assert not clipboard.holds(ValueFingerprint(Secret("another")))
     clipboard.empty()

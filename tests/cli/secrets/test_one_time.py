@@ -10,7 +10,7 @@ from base64 import b32encode
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.one_time import OneTimeCodes
+from factorywager.formats.one_time import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 
@@ -36,7 +36,7 @@ def _seeded(name: str) -> str:
 
 @pytest.mark.parametrize("moment", VECTORS)
 def test_the_vectors_of_rfc_6238(moment: int) -> None:
-    assert tuple(OneTimeCodes.read(_seeded(name)).at(moment) for name in SEEDS) == VECTORS[moment]
+    assert tuple(Totp.parse(_seeded(name)).code_at(moment) for name in SEEDS) == VECTORS[moment]
 
 
 @pytest.mark.external
@@ -57,7 +57,7 @@ def test_the_codes_of_oathtool(query: str, options: list[str]) -> None:
         now = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(moment))
         argv = [oathtool, "--base32", f"--now={now}", *options, SECRET]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=60, check=True)
-        assert OneTimeCodes.read(URL + query).at(moment) == done.stdout.strip()
+        assert Totp.parse(URL + query).code_at(moment) == done.stdout.strip()
 
 
 @pytest.mark.parametrize(
@@ -78,13 +78,13 @@ def test_the_codes_of_oathtool(query: str, options: list[str]) -> None:
     ],
 )
 def test_a_secret_as_services_show_it(value: str) -> None:
-    assert OneTimeCodes.read(value) == OneTimeCodes(b"Hello!\xde\xad\xbe\xef")
+    assert Totp.parse(value) == Totp(b"Hello!\xde\xad\xbe\xef")
 
 
 def test_steam() -> None:
     """The same number as a code of digits, in Steam's letters."""
-    number = int(OneTimeCodes.read(f"{URL}&digits=8").at(59))
-    code = OneTimeCodes.read(f"{URL}&encoder=steam&digits=5").at(59)
+    number = int(Totp.parse(f"{URL}&digits=8").code_at(59))
+    code = Totp.parse(f"{URL}&encoder=steam&digits=5").code_at(59)
     letters = "23456789BCDFGHJKMNPQRTVWXY"
     value = sum(letters.index(letter) * 26**place for place, letter in enumerate(code))
     assert len(code) == 5
@@ -113,7 +113,7 @@ def test_steam() -> None:
 )
 def test_what_has_no_codes(value: str, said: str) -> None:
     with pytest.raises(CorruptError) as raised:
-        OneTimeCodes.read(value)
+        Totp.parse(value)
     assert said in raised.value.message
     assert "made-up" not in repr((raised.value.__cause__, raised.value.__context__))
 
@@ -122,9 +122,9 @@ def test_the_command(command: CommandLine) -> None:
     assert command("set", "example", stdin=URL.encode()).status == 0
     before = time.time()
     done = command("otp", "example")
-    codes = OneTimeCodes.read(URL)
+    codes = Totp.parse(URL)
     assert (done.status, done.err) == (0, "")
-    assert done.out.decode() in {f"{codes.at(moment)}\n" for moment in (before, time.time())}
+    assert done.out.decode() in {f"{codes.code_at(moment)}\n" for moment in (before, time.time())}
     document = json.loads(command("otp", "example", "--json").out)
     assert 1 <= document["valid"] <= 30
 
@@ -148,7 +148,7 @@ def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> Non
 )
 def test_every_notation_for_steam_means_keepassxc_s(value: str) -> None:
     """tests/formats/test_keepass_items.py compares that one with keepassxc-cli."""
-    assert OneTimeCodes.read(value) == OneTimeCodes.read(f"{URL}&encoder=steam&digits=5")
+    assert Totp.parse(value) == Totp.parse(f"{URL}&encoder=steam&digits=5")
 
 
 def test_a_password_that_happens_to_be_base32_gets_a_warning(command: CommandLine) -> None:

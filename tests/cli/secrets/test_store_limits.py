@@ -20,7 +20,7 @@ from factorywager.migration import adopt
 from factorywager.model import Foreign, Ref, Secret
 from factorywager.operations import Operations
 from factorywager.operations.dry_run import DryRunOperations
-from factorywager.operations.limits import PlannedEntry, require_fit
+from factorywager.operations.limits import PlannedEntry, require_within_limits
 from factorywager.stores.aws.parameters import ParameterStore
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.azure.store import AzureStore
@@ -66,7 +66,7 @@ def test_every_rejected_entry_is_named_and_no_value_is() -> None:
     values = {"A": "made-up-value", "B": "fits", "C": "made-up-other"}
     planned = [PlannedEntry(name, Ref("service", name), Secret(value)) for name, value in values.items()]
     with pytest.raises(TooLongError) as raised:
-        run(require_fit(Operations(SmallStore()), planned))
+        run(require_within_limits(Operations(SmallStore()), planned))
     assert (
         str(raised.value) == "small: cannot store A, C: value too long: "
         "this store allows at most 8 bytes; nothing was changed"
@@ -75,7 +75,11 @@ def test_every_rejected_entry_is_named_and_no_value_is() -> None:
 
 def test_a_name_over_the_general_limit_is_rejected() -> None:
     with pytest.raises(ArgumentValueError, match="4,096"):
-        run(require_fit(Operations(MemoryStore()), [PlannedEntry("A", Ref("service", "n" * 4097), Secret("x"))]))
+        run(
+            require_within_limits(
+                Operations(MemoryStore()), [PlannedEntry("A", Ref("service", "n" * 4097), Secret("x"))]
+            )
+        )
 
 
 def test_a_dry_run_knows_the_limit() -> None:

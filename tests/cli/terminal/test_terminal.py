@@ -15,7 +15,7 @@ import pytest
 
 from factorywager.errors import CanceledError
 from factorywager.flow import Deadline
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.system.terminal import unix
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -416,4 +416,4 @@ def test_a_tool_that_can_ask_the_store_gets_no_references(start: Start, command:
     terminal.expect("`git credential fill` gets git:https://bob@example.com")
     assert terminal.end() == 0
     assert kept.read_text() == ""
-    assert command("get", "-n", "--service", HELPERS, "git:https://bob@example.com").out == b"made-up-1"
+    assert command("get", "-n", "--service", HELPERS_SERVICE, "git:https://bob@example.com").out == b"made-up-1"

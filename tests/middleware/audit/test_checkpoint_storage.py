@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.cli.main import main
-from factorywager.middleware.audit.checkpoint_storage import REF
+from factorywager.middleware.audit.checkpoint_storage import CHECKPOINT_GIT_REF
 from harness.parts import require
 from harness.servers.web_server import WebServer
 from middleware.audit.workshop import turned_on, write
@@ -96,8 +96,8 @@ def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.Captur
     for _ in range(2):
         write(5)
         assert main(["audit", "checkpoint", "--git", "."]) == 0
-    assert len(run("log", "--format=%s", REF).splitlines()) == 2
+    assert len(run("log", "--format=%s", CHECKPOINT_GIT_REF).splitlines()) == 2
     assert run("status", "--porcelain", "--branch").startswith("## No commits yet")
-    Path("note").write_text(run("show", f"{REF}:checkpoint"))
+    Path("note").write_text(run("show", f"{CHECKPOINT_GIT_REF}:checkpoint"))
     assert main(["audit", "verify", "--checkpoint", "note"]) == 0
     assert "records covered by the checkpoint are intact" in capfd.readouterr().out

@@ -68,14 +68,14 @@ def checkpoint(directory: Path) -> str:
     """What `audit checkpoint` prints."""
     vault = operations()
     tree = pruning.build_tree(str(directory), run(switching.read_seed(vault, state())))
-    return run(checkpoints.make(vault, state().log, tree))
+    return run(checkpoints.create_checkpoint(vault, state().log_id, tree))
 
 
 def compare(text: str, directory: Path, key: VerifyingKey | None = None) -> None:
     vault = operations()
     signed = note.read(text)
     tree = pruning.build_tree(str(directory), run(switching.read_seed(vault, state())), signed.checkpoint.size)
-    checkpoints.compare(signed, key or run(signing.obtain(vault)).public, state().log, tree)
+    checkpoints.compare(signed, key or run(signing.get_or_create(vault)).public, state().log_id, tree)
 
 
 def test_a_log_is_compared_with_an_earlier_checkpoint() -> None:
@@ -197,12 +197,12 @@ def test_a_log_can_be_read_while_it_is_pruned_and_compressed(monkeypatch: pytest
     directory = turned_on()
     write(60)
     seed = run(switching.read_seed(operations(), state()))
-    before = [entry.record for entry in LogReader(str(directory), seed).latest()]
-    latest = LogReader(str(directory), seed).latest()
+    before = [entry.record for entry in LogReader(str(directory), seed).iter_newest_first()]
+    latest = LogReader(str(directory), seed).iter_newest_first()
     first = next(latest)
     pruning.compress_segments(str(directory))
     assert [entry.record for entry in (first, *latest)] == before
-    latest = LogReader(str(directory), seed).latest()
+    latest = LogReader(str(directory), seed).iter_newest_first()
     next(latest)
     run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
     assert [*latest]

@@ -33,7 +33,7 @@ def made(number: int, *, clear: bool = False) -> list[bytes]:
 
     step, before, found = first_step(SEED), INITIAL_MAC, []
     for each in range(number):
-        found.append(encode_record(read_of(each), step, before, 1_800_000_000_000_000 + each, clear=clear))
+        found.append(encode_record(read_of(each), step, before, 1_800_000_000_000_000 + each, clear_names=clear))
         step, before = next_step(step), found[-1][MAC_SLICE]
     return found
 
@@ -267,7 +267,7 @@ def test_nobody_accepts_his_own_change_without_the_key() -> None:
         first_step(SEED),
         INITIAL_MAC,
         1_800_000_000_000_000,
-        clear=True,
+        clear_names=True,
     )
     put(directory, [*content, forged.replace(b'{"n":0,', b'{"n":99,') + b"\n"])
     assert fault in verdict().faults

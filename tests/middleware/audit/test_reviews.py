@@ -15,7 +15,7 @@ from factorywager.middleware.audit.format.event import AuditEvent
 from factorywager.middleware.audit.format.record import LogRecord
 from factorywager.middleware.audit.log import AuditLog
 from factorywager.middleware.audit.reviewing import UnusualReason, find_unusual_events
-from factorywager.model.ref import AUDIT
+from factorywager.model.ref import AUDIT_SERVICE
 from harness.command_line import CommandLine
 from middleware.audit.workshop import SERVICE, turned_on, write
 
@@ -125,11 +125,11 @@ def test_documents_that_would_be_empty(capfd: pytest.CaptureFixture[str]) -> Non
 def test_only_the_audit_commands_own_reads_of_the_key_are_not_remarkable(command: CommandLine) -> None:
     def list_key_reads() -> list[str]:
         remarks = json.loads(command("audit", "review", "--json").out)
-        return [each["program"] for each in remarks if (each["service"], each["operation"]) == (AUDIT, "get")]
+        return [each["program"] for each in remarks if (each["service"], each["operation"]) == (AUDIT_SERVICE, "get")]
 
     for action in ("on", "show", "verify"):
         assert command("audit", action).status == 0
     assert list_key_reads() == []
-    name = min(each["name"] for each in json.loads(command("list", "--service", AUDIT, "--json").out))
-    assert command("get", "--service", AUDIT, name).status == 0
+    name = min(each["name"] for each in json.loads(command("list", "--service", AUDIT_SERVICE, "--json").out))
+    assert command("get", "--service", AUDIT_SERVICE, name).status == 0
     assert [each.split()[-1] for each in list_key_reads()] == ["get"]

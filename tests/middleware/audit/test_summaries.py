@@ -86,7 +86,7 @@ class History:
         last: dict[Ref, tuple[int, str]] = {}
         days: dict[Ref, Counter[int]] = defaultdict(Counter)
         programs: dict[Ref, Counter[str]] = defaultdict(Counter)
-        for event, _ in iter_events("", LogReader(str(self.directory), self.seed).latest(since.timestamp())):
+        for event, _ in iter_events("", LogReader(str(self.directory), self.seed).iter_newest_first(since.timestamp())):
             moment = event.record.time
             for ref in event.refs if is_use(event.record.op, event.record.members.get("by", "")) else ():
                 if moment > last.get(ref, (0, ""))[0]:

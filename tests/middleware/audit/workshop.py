@@ -52,7 +52,7 @@ def verdict() -> LogVerdict:
 def entries() -> list[AuditEntry]:
     """All records but those that only help to read the others, the first one first."""
     reader = LogReader(switching.get_log_directory(), run(switching.read_seed(_quiet(), state())))
-    return [entry for entry in reader.latest() if entry.record.op not in ("head", "who")][::-1]
+    return [entry for entry in reader.iter_newest_first() if entry.record.op not in ("head", "who")][::-1]
 
 
 def _quiet() -> core.BaseOperations:

@@ -20,7 +20,7 @@ from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, N
 from factorywager.flow.blocking import run
 from factorywager.middleware.history.archive import HistoryArchive
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import SCAN, VAULT
+from factorywager.model.ref import SCAN_SERVICE, VAULT_KEYS_SERVICE
 from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.secret_service.store import SecretServiceStore
@@ -172,8 +172,8 @@ def _killed(*_: object) -> None:
 def test_our_own_bookkeeping_has_no_history(secrets: Secrets, home: Path) -> None:
     internal = secrets.operations.internally("a test")
     for value in ("one", "two"):
-        run(internal.set(Ref(SCAN, "made-up"), Secret(value)))
-    run(internal.delete(Ref(SCAN, "made-up")))
+        run(internal.set(Ref(SCAN_SERVICE, "made-up"), Secret(value)))
+    run(internal.delete(Ref(SCAN_SERVICE, "made-up")))
     assert not home.exists()
 
 
@@ -299,11 +299,11 @@ def test_the_advice_helps_who_has_a_new_keyring(
     secrets: Secrets, store: SecretServiceStore, command: CommandLine
 ) -> None:
     """As after a lost password: the key of the history is gone, and there is no vault."""
-    others = {info.name for info in run(secrets.operations.list(VAULT))}  # of vaults that other tests use
+    others = {info.name for info in run(secrets.operations.list(VAULT_KEYS_SERVICE))}  # of vaults that other tests use
     for value in ("one", "two"):
         secrets.set("token", value)
-    for name in {info.name for info in run(secrets.operations.list(VAULT))} - others:
-        run(store.delete(Ref(VAULT, name), secrets.operations.terms()))
+    for name in {info.name for info in run(secrets.operations.list(VAULT_KEYS_SERVICE))} - others:
+        run(store.delete(Ref(VAULT_KEYS_SERVICE, name), secrets.operations.terms()))
     secrets.operations.close()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     entry = ("--service", SERVICE, "token")

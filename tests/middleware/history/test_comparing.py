@@ -60,4 +60,4 @@ def test_parts_are_compared(case: str) -> None:
 def test_a_part_has_the_fingerprint_of_an_entry_with_that_value() -> None:
     prints = Fingerprints()
     (part,) = compare(Secret('{"password": "made-up"}'), Secret('{"password": "made-up"}'), prints)
-    assert part.left == part.right == prints.of_value(Secret("made-up"))
+    assert part.left == part.right == prints.compute_for_value(Secret("made-up"))

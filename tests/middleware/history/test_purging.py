@@ -18,9 +18,9 @@ from factorywager.errors import ConflictError, DeadlineError, NotFoundError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.model.home import records_home
+from factorywager.model.home import records_directory
 from factorywager.model.stored_format import StoredFormat
-from factorywager.project.migrated.notes import MIGRATIONS
+from factorywager.project.migrated.notes import MIGRATION_JOURNALS
 from factorywager.records.journal import Codec, Stage
 from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms
@@ -45,7 +45,7 @@ def begin(secrets: Secrets) -> Begin:
 
     def write(room: str, item: dict[str, object], kept: str, stage: Stage = Stage.DONE) -> None:
         raw = JournalKind(room, "run", Codec(StoredFormat("a run", 1), dict[str, object], dict[str, object]))
-        records = JournalReader.of(secrets.operations, raw)
+        records = JournalReader.from_operations(secrets.operations, raw)
         ledger = run(records.open_writer())
         journal = run(ledger.begin([item], {"old/0": Secret(kept)}, NOW))
         run(ledger.set_stage(journal, stage))
@@ -56,8 +56,8 @@ def begin(secrets: Secrets) -> Begin:
 
 
 def _journals(secrets: Secrets, room: str) -> int:
-    (known,) = [each for each in (MIGRATIONS, ROTATIONS, SYNCS, INTEGRATIONS) if each.name == room]
-    records = JournalReader.of(secrets.operations, known)
+    (known,) = [each for each in (MIGRATION_JOURNALS, ROTATIONS, SYNCS, INTEGRATIONS) if each.name == room]
+    records = JournalReader.from_operations(secrets.operations, known)
     try:
         return len(run(records.journals()))
     finally:
@@ -87,7 +87,7 @@ def test_versions_and_records_go_and_those_of_other_entries_stay(secrets: Secret
     begin("rotations", _rotated("token"), "made-up-zero")  # about the entry
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")  # has a former value of it
     begin("rotations", _rotated("other"), "another")
-    (header,) = Path(records_home("rotations", "vault")).glob("vault.header")
+    (header,) = Path(records_directory("rotations", "vault")).glob("vault.header")
     before = header.read_bytes()
     rehearsed = run(purge(secrets.operations, TOKEN, dry_run=True))
     assert (secrets.get("token"), _journals(secrets, "rotations")) == ("made-up-two", 3)
@@ -112,7 +112,7 @@ def test_who_waits_for_another_process_in_vain_has_changed_nothing(secrets: Secr
     secrets.set("token", "made-up-one")
     begin("rotations", _rotated("copy"), "url://user:made-up-one@host")
     known = ROTATIONS
-    rotating = run(JournalReader.of(secrets.operations, known).open_writer())
+    rotating = run(JournalReader.from_operations(secrets.operations, known).open_writer())
     with pytest.raises(DeadlineError, match="another rotation did not finish"):
         run(purge(secrets.operations.until(Deadline(1)), TOKEN))
     rotating.close()

@@ -110,6 +110,6 @@ class Shop:
 
 
 def _read_versions(place: str, whole: FullEntry) -> Iterator[tuple[str, bytes]]:
-    assert whole.present is not None
-    for each in (*whole.former, whole.present):
+    assert whole.current is not None
+    for each in (*whole.former, whole.current):
         yield f"{place}: {whole.ref}", bytes(each.value.bytes)

@@ -23,7 +23,7 @@ from factorywager.errors import LockedError
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import Passphrase, PrivateKey
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import PROTECTION
+from factorywager.model.ref import PROTECTION_SERVICE
 from factorywager.model.settings import Settings
 from factorywager.operations import Operations
 from factorywager.records.vaults import list_record_directories, open_record_vault
@@ -74,7 +74,7 @@ def store(request: pytest.FixtureRequest, fw: Fw, monkeypatch: pytest.MonkeyPatc
             monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", stack.enter_context(FakeSecretService()).address)
         monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
         monkeypatch.setenv("FACTORYWAGER_HISTORY", "0" if kind == "no-history" else "1")
-        with closing(PROVIDERS.choice(Settings.current())) as choice:
+        with closing(PROVIDERS.select_store(Settings.current())) as choice:
             yield run(choice.choose(Operations(choice).terms()))
 
 
@@ -246,9 +246,9 @@ def test_a_lost_key_is_not_replaced_silently(fw: Fw, store: Store) -> None:
     put(store, Ref(SERVICE, "other"), OLD)
     record = create_key(store)
     assert fw("protect", f"fw://{KEY}")[0] == 0
-    delete = ("delete", record.ref.name, "--service", PROTECTION, "--internal")
+    delete = ("delete", record.ref.name, "--service", PROTECTION_SERVICE, "--internal")
     assert "only key to your protected secrets" in fw(*delete)[2]
-    assert fw("purge", record.ref.name, "--service", PROTECTION, "--yes")[0] != 0
+    assert fw("purge", record.ref.name, "--service", PROTECTION_SERVICE, "--yes")[0] != 0
     run(Operations(store).internally("test").set(record.ref, Secret("{}")))
     assert "is damaged, and these need it" in fw("protect", f"fw://{SERVICE}/other", "--passphrase-file", "phrase")[2]
     assert fw(*delete, "--yes")[0] == 0
@@ -265,7 +265,7 @@ def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch:
         ((name, f"fw://{SERVICE}/absent"), "no secret named absent"),
         ((f"fw://{SERVICE}/link",), "is a reference"),
         (("x", "--store", "memory"), "memory store"),
-        (("x", "--service", PROTECTION), "own entries"),
+        (("x", "--service", PROTECTION_SERVICE), "own entries"),
         (("--undo",), "needs the name"),
         (("--rekey",), "has no key"),
     ):
@@ -277,7 +277,7 @@ def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch:
     monkeypatch.setenv("FACTORYWAGER_BROKER", "1")
     assert "behind the broker" in fw("protect", "--undo", name)[2]
     assert read_stored(store, *KEY) == VALUE
-    assert run(Operations(store).list(PROTECTION)) == []
+    assert run(Operations(store).list(PROTECTION_SERVICE)) == []
 
 
 @pytest.mark.long
@@ -300,7 +300,7 @@ def test_two_first_uses_at_once_share_one_key(fw: Fw, store: Store, command: Com
         )
     assert [each.status for each in done] == [0, 0]
     assert sum("Recovery sheet" in each.err for each in done) == 1
-    assert len(run(Operations(store).list(PROTECTION))) == 1
+    assert len(run(Operations(store).list(PROTECTION_SERVICE))) == 1
     assert run(Operations(store).find_protected(SERVICE)) == ["a", "b"]
 
 
@@ -308,8 +308,8 @@ def test_two_first_uses_at_once_share_one_key(fw: Fw, store: Store, command: Com
 def test_age_alone_recovers_a_value(fw: Fw, store: Store) -> None:
     put(store, KEY, VALUE)
     sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2]
-    (info,) = run(Operations(store).list(PROTECTION))
-    record = json.loads(read_stored(store, PROTECTION, info.name))
+    (info,) = run(Operations(store).list(PROTECTION_SERVICE))
+    record = json.loads(read_stored(store, PROTECTION_SERVICE, info.name))
     Path("sheet.key").write_text(re.findall(r"AGE-SECRET-KEY-\w+", sheet)[0])
     Path("key.age").write_bytes(b64decode(record["ways"][1]["file"]))
     Path("value.age").write_bytes(b64decode(read_stored(store, *KEY).split(":")[2]))

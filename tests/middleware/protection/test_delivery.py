@@ -18,7 +18,7 @@ from factorywager.blocking import Secrets
 from factorywager.cli.output import Output
 from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError, CanceledError, LockedError
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.vault.store import VaultStore
 from harness.brokered import API, TOKEN, Services, Shop
 from harness.command_line import CommandLine
@@ -154,14 +154,14 @@ def test_hook_skips_protected_secrets_and_says_so_once(shop: CommandLine) -> Non
 
 
 def test_git_prompts_once_and_stores_no_plaintext_copy(command: CommandLine) -> None:
-    store_protected(HELPERS, "git:https://example.test", STRIPE)
+    store_protected(HELPERS_SERVICE, "git:https://example.test", STRIPE)
     git = f"git -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
     script = f"printf 'url=https://me@example.test\\n' | {git} fill | tee filled | {git} approve"
     done = answer_once(command, "-c", f"import os; os.system({script!r})")
     assert "git" in done.prompt
     assert f"password={STRIPE}" in (command.directory / "filled").read_text()
     with Secrets("vault") as secrets:
-        assert [each.name for each in secrets.list(HELPERS)] == ["git:https://example.test"]
+        assert [each.name for each in secrets.list(HELPERS_SERVICE)] == ["git:https://example.test"]
 
 
 def test_docker_login_as_another_user_stays_protected(command: CommandLine) -> None:
@@ -171,15 +171,15 @@ def test_docker_login_as_another_user_stays_protected(command: CommandLine) -> N
 
     def find_name() -> str:
         with Secrets("vault") as secrets:
-            (info,) = secrets.list(HELPERS)
+            (info,) = secrets.list(HELPERS_SERVICE)
         return info.name
 
     log_in("first")
-    store_protected(HELPERS, find_name(), STRIPE)
+    store_protected(HELPERS_SERVICE, find_name(), STRIPE)
     log_in("second")
     with closing(VaultStore()) as store:
         assert "second" in find_name()
-        assert read_stored(store, HELPERS, find_name()).startswith("fw-protected:")
+        assert read_stored(store, HELPERS_SERVICE, find_name()).startswith("fw-protected:")
 
 
 def test_imported_project_prompts_only_for_the_mode_in_use(command: CommandLine) -> None:
@@ -219,7 +219,7 @@ def brokered(own_environment: None, tmp_path: Path) -> Iterator[Shop]:
 
 
 def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) -> None:
-    store_protected(HELPERS, "git:https://example.test", STRIPE)
+    store_protected(HELPERS_SERVICE, "git:https://example.test", STRIPE)
     curl = f'curl -s -o /dev/null -w "<%{{http_code}}>" -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}'
     library = "from factorywager.blocking import Secrets; Secrets().get('shop', 'github-token')"
     helper = "printf 'protocol=https\\nhost=example.test\\n' | python -m factorywager helper git get"

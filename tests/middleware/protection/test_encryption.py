@@ -70,7 +70,7 @@ def test_one_prompt_names_every_announced_protected_entry(store: VaultStore) -> 
     prompts: list[Sequence[Ref]] = []
     operations = Operations(store, unlocker=make_unlocker(prompts))
     run(operations.set(PLAIN, Secret(VALUE)))
-    operations.unlocker.announced += [PLAIN, OTHER, Ref(SERVICE, "absent")]
+    operations.unlocker.expected_refs += [PLAIN, OTHER, Ref(SERVICE, "absent")]
     assert run(operations.get_many(SERVICE))["key"].reveal() == VALUE
     assert run(operations.require(OTHER)).reveal() == "second"
     assert prompts == [[KEY, OTHER]]

@@ -10,7 +10,7 @@ import pytest
 from factorywager.cli.registry import NAMES
 from factorywager.errors import LockedError
 from factorywager.model import standard_names
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from harness.backups import PUBLIC
 from harness.command_line import CommandLine
 
@@ -87,9 +87,9 @@ LINES |= {
 @pytest.mark.parametrize("line", LINES)
 def test_command_neither_waits_nor_shows_a_protected_value(command: CommandLine, line: str) -> None:
     create_shop(command)
-    for name in (standard_names.API_TOKEN, standard_names.JWT_KEY, *standard_names.DATABASE):
+    for name in (standard_names.API_TOKEN, standard_names.JWT_KEY, *standard_names.DATABASE_ENTRIES):
         store_protected("shop", name, STRIPE)
-    store_protected(HELPERS, "aws:default", STRIPE)
+    store_protected(HELPERS_SERVICE, "aws:default", STRIPE)
     (command.directory / "template").write_text("{{ SIGNING_KEY }}\n")
     (command.directory / "references").write_text("OTHER=fw://com.example.other/other-key\n")
     if line.startswith("hook"):

@@ -18,7 +18,7 @@ from factorywager.addons.integrations.setup.integrations import INTEGRATIONS
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.operations import Operations
 from factorywager.records.journal import Stage
 from factorywager.records.reader import JournalReader
@@ -35,9 +35,9 @@ TOKEN = "made/Up:12345@67890"
 AUTH = b64encode(f"dev:{TOKEN}".encode()).decode()
 # The tool, its entry, and what its file had. kubectl's stands for any encoding that no search recognizes.
 LOGINS = [
-    ("docker", HELPERS, "docker:dev@r.example", AUTH),
-    ("kubectl", HELPERS, "kubectl:admin", TOKEN[::-1]),
-    ("pnpm", HELPERS, "npm:r.example", TOKEN[::-1]),
+    ("docker", HELPERS_SERVICE, "docker:dev@r.example", AUTH),
+    ("kubectl", HELPERS_SERVICE, "kubectl:admin", TOKEN[::-1]),
+    ("pnpm", HELPERS_SERVICE, "npm:r.example", TOKEN[::-1]),
     ("pip", "r.example", "dev", f"https://dev:{quote(TOKEN, safe='')}@r.example/simple"),
     ("docker", "com.example.renamed", "token", AUTH),
 ]
@@ -51,13 +51,13 @@ def shop(command: CommandLine) -> Shop:
 def record_released_run(shop: Shop, tool: str, text: str) -> None:
     """Write the journal that `fw integrate` of 1.4.0 wrote."""
     item = INTEGRATIONS.codec.decode({"tool": tool, "path": str(shop.directory / tool), "new": False})
-    with shop.open_store() as store, closing(JournalReader.of(Operations(store), INTEGRATIONS)) as records:
+    with shop.open_store() as store, closing(JournalReader.from_operations(Operations(store), INTEGRATIONS)) as records:
         with closing(run(records.open_writer())) as ledger:
             journal = run(ledger.begin([item], {"0/before": Secret(text), "0/after": Secret("{}")}, int(time.time())))
             run(ledger.set_stage(journal, Stage.DONE))
 
 
-def protect_login(shop: Shop, name: str, service: str = HELPERS) -> None:
+def protect_login(shop: Shop, name: str, service: str = HELPERS_SERVICE) -> None:
     with shop.open_store() as store:
         protection.protect(store, service, name, TOKEN)
 
@@ -78,9 +78,9 @@ def test_protect_deletes_released_undo_data(shop: Shop, tool: str, service: str,
 
 @long
 def test_purge_deletes_released_undo_data(shop: Shop) -> None:
-    shop("set", "--service", HELPERS, "docker:dev@r.example", value=TOKEN)
+    shop("set", "--service", HELPERS_SERVICE, "docker:dev@r.example", value=TOKEN)
     record_released_run(shop, "docker", AUTH)
-    shop("purge", "--service", HELPERS, "docker:dev@r.example", "--yes")
+    shop("purge", "--service", HELPERS_SERVICE, "docker:dev@r.example", "--yes")
     assert shop.find_exposed(AUTH) == []
 
 
@@ -89,7 +89,10 @@ def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: Shop) -> N
     record_released_run(shop, "docker", AUTH)
     protect_login(shop, "docker:dev@r.example")
     shop.back_up("after.age")
-    assert "undo data of 1 integration" in shop("protect", "--service", HELPERS, "docker:dev@r.example", "--yes").err
+    assert (
+        "undo data of 1 integration"
+        in shop("protect", "--service", HELPERS_SERVICE, "docker:dev@r.example", "--yes").err
+    )
     assert shop.find_exposed(AUTH, backups=("after.age",)) == []
 
 
@@ -109,9 +112,9 @@ def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) ->
     git = f"{require('git')[0]} -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
     script = f"echo url=https://dev@r.example | {git} fill | {git} reject"
     screen = answer_once(shop.command, "-c", f"import os; os.system({script!r})").screen
-    assert f"`fw set --service {HELPERS} {name}`" in screen
-    shop("set", "--service", HELPERS, name, value="made-up-new-token")
-    assert shop.reveal(name, HELPERS) == "made-up-new-token"
+    assert f"`fw set --service {HELPERS_SERVICE} {name}`" in screen
+    shop("set", "--service", HELPERS_SERVICE, name, value="made-up-new-token")
+    assert shop.reveal(name, HELPERS_SERVICE) == "made-up-new-token"
 
 
 @long
@@ -128,21 +131,21 @@ def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) ->
 def test_a_logout_fails_and_deletes_nothing(shop: Shop, name: str, words: str, text: str, is_reference: bool) -> None:
     if is_reference:
         protect_login(shop, "token", "com.example.shop")
-        shop("set", "--service", HELPERS, name, value="fw://com.example.shop/token")
+        shop("set", "--service", HELPERS_SERVICE, name, value="fw://com.example.shop/token")
     else:
         protect_login(shop, name)
     done = shop.command("helper", *words.split(), stdin=text.encode())
     assert "protected, so it was not deleted" in done.err + done.out.decode()
     assert done.status or b'"Err"' in done.out
-    shop("get", "--service", HELPERS, name, status=5)
+    shop("get", "--service", HELPERS_SERVICE, name, status=5)
 
 
 @long
 def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) -> None:
     protect_login(shop, "docker:dev@r.example")
-    shop("set", "--service", HELPERS, "docker:r.example", value="made-up-for-any-user")
+    shop("set", "--service", HELPERS_SERVICE, "docker:r.example", value="made-up-for-any-user")
     shop("helper", "docker", "store", value=json.dumps({"ServerURL": "r.example", "Username": "ci", "Secret": TOKEN}))
-    assert shop.reveal("docker:ci@r.example", HELPERS) == TOKEN
+    assert shop.reveal("docker:ci@r.example", HELPERS_SERVICE) == TOKEN
 
 
 @long
@@ -163,7 +166,7 @@ def test_npm_gets_a_protected_token_only_for_the_registry(shop: Shop) -> None:
     shop.command.env |= {"npm_config_update_notifier": "false", "npm_config_registry": "http://127.0.0.1:9/"}
     shop.command.env["PATH"] += f"{os.pathsep}{Path(sys.executable).parent}"
     shop("integrate", "npm")
-    shop.protect_stored("--service", HELPERS, "npm:127.0.0.1:9")
+    shop.protect_stored("--service", HELPERS_SERVICE, "npm:127.0.0.1:9")
     show = "echo started; env; cat $npm_config_globalconfig; true"
     package = {"name": "app", "version": "1.0.0", "scripts": {"dev": show, "prepack": show}}
     (shop.directory / "package.json").write_text(json.dumps(package))
@@ -188,6 +191,9 @@ def test_which_npm_commands_use_a_registry(tmp_path: Path, monkeypatch: pytest.M
     ("typed", "name"), [("git:https://r.example", "git:https://dev@r.example"), ("npm:r.example", "npm:r.example")]
 )
 def test_a_login_is_protected_and_prompted_for_by_its_own_name(shop: Shop, typed: str, name: str) -> None:
-    shop("set", "--service", HELPERS, name, value=TOKEN)
+    shop("set", "--service", HELPERS_SERVICE, name, value=TOKEN)
     shop.protect_stored(typed)
-    assert f"wants {name}" in answer_once(shop.command, "-m", "factorywager", "get", "--service", HELPERS, name).prompt
+    assert (
+        f"wants {name}"
+        in answer_once(shop.command, "-m", "factorywager", "get", "--service", HELPERS_SERVICE, name).prompt
+    )

@@ -17,7 +17,7 @@ from factorywager.errors import PlatformError
 from factorywager.flow.blocking import run
 from factorywager.migration import transaction
 from factorywager.model import Ref, standard_names
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.operations import Operations, leaks
 from harness.command_line import CommandLine
 from harness.protection import make_unlocker
@@ -141,10 +141,10 @@ def test_setup_and_credential_helpers_keep_protection(shop: Shop) -> None:
     shop.declare()
     login = '{{"ServerURL": "registry.example", "Username": "ada", "Secret": "{}"}}'
     shop("helper", "docker", "store", value=login.format(FIRST))
-    (entry,) = json.loads(shop("list", "--service", HELPERS, "--json").out)
-    shop.protect_stored(entry["name"], "--service", HELPERS)
+    (entry,) = json.loads(shop("list", "--service", HELPERS_SERVICE, "--json").out)
+    shop.protect_stored(entry["name"], "--service", HELPERS_SERVICE)
     shop("helper", "docker", "store", value=login.format(SECOND))
-    assert SECOND in shop.reveal(entry["name"], HELPERS)
+    assert SECOND in shop.reveal(entry["name"], HELPERS_SERVICE)
     shop.protect()
     shop.command("setup")
     assert (shop.reveal(), shop.find_exposed()) == (FIRST, [])
@@ -176,7 +176,7 @@ def test_values_are_replaced_without_a_prompt(shop: Shop) -> None:
 
 def test_the_commands_for_standard_names_stay_protected(shop: Shop) -> None:
     shop.declare()
-    names = (standard_names.JWT_KEY, standard_names.API_TOKEN, standard_names.DATABASE[3])
+    names = (standard_names.JWT_KEY, standard_names.API_TOKEN, standard_names.DATABASE_ENTRIES[3])
     for name in names:
         shop.protect(name)
     assert "already exists" in shop.command("generate-jwt").err

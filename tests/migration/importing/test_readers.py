@@ -39,7 +39,7 @@ def find_loaders(top: Path, files: Mapping[str, str], file: str = ".env") -> str
 def list_caveats(top: Path) -> list[str]:
     """Those that concern the file's line, whatever its form."""
     caveats = RepositorySurvey(str(top)).find_caveats(str(top / ".env"))
-    return [each.text for each in caveats if re.match(each.references, "API_TOKEN=made-up")]
+    return [each.text for each in caveats if re.match(each.reference_pattern, "API_TOKEN=made-up")]
 
 
 VIPER = 'import "github.com/spf13/viper"\n'

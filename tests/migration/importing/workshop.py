@@ -7,7 +7,7 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any
 
-from factorywager.model.settings import DELIVERED
+from factorywager.model.settings import DELIVERED_VARIABLE
 from factorywager.project.dotenv.header import remove_header
 from harness.command_line import CommandLine
 from harness.parts import require
@@ -55,7 +55,7 @@ def run_env(command: CommandLine, *options: str, env: Mapping[str, str] | None =
     done = command("run", *options, "--", "env", "-0", env=env)
     assert done.status == 0, done.err
     variables = dict(each.split("=", 1) for each in done.out.decode().split("\0") if each)
-    ignored = ("LC_CTYPE", "COVERAGE_PROCESS_CONFIG", DELIVERED)  # Python and coverage.py set the first two
+    ignored = ("LC_CTYPE", "COVERAGE_PROCESS_CONFIG", DELIVERED_VARIABLE)  # Python and coverage.py set the first two
     return {name: value for name, value in variables.items() if command.env.get(name) != value and name not in ignored}
 
 

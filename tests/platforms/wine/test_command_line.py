@@ -76,7 +76,10 @@ def test_a_vault_sealed_by_credential_manager_takes_what_is_too_long(wine: Wine)
 
 
 def test_a_home_with_a_tilde_is_the_user_s(wine: Wine) -> None:
-    code = "import os; from factorywager.model.home import default_home; print(default_home() == os.path.realpath("
+    code = (
+        "import os; from factorywager.model.home import default_vault_directory; "
+        "print(default_vault_directory() == os.path.realpath("
+    )
     code += "os.path.expanduser('~/mine')))"
     env = {"PYTHONPATH": wine.path(Path(__file__).parents[3] / "src"), "FACTORYWAGER_HOME": "~\\mine"}
     done = wine.python("-c", code, env=env)

@@ -70,7 +70,7 @@ def test_each_delivery_level_gets_the_right_secrets() -> None:
         + "".join(f'[secrets.{d.upper()}]\ndeliver = "{d}"\n' for d in ("shell", "run", "broker", "get", "never"))
     )
     reach = {
-        level: [name for name, each in manifest.declarations.items() if each.reaches(level)]
+        level: [name for name, each in manifest.declarations.items() if each.allows_delivery(level)]
         for level in ("shell", "run", "broker", "get")
     }
     assert reach == {
@@ -255,10 +255,10 @@ def test_groups(rule: str, right: list[str], wrong: list[list[str]]) -> None:
     manifest = _manifest(
         f'[project]\nname = "p"\n[secrets.A]\n[secrets.B]\n[secrets.C]\n[groups]\ng = {{ {rule} = ["A", "B", "C"] }}\n'
     )
-    assert manifest.broken_groups(right) == []
+    assert manifest.find_violated_groups(right) == []
     for present in wrong:
-        assert len(manifest.broken_groups(present)) == 1
-    assert manifest.broken_groups(["A"], visible=["A"]) == []
+        assert len(manifest.find_violated_groups(present)) == 1
+    assert manifest.find_violated_groups(["A"], visible=["A"]) == []
 
 
 def test_the_schema_accepts_the_example_and_refuses_what_the_check_refuses() -> None:

@@ -291,7 +291,7 @@ def test_a_person_is_asked_last_and_nothing_is_stored() -> None:
     shop = Shop(text, {"a": "1"}, ask=ask)
     assert shop.statuses() == {"OTP": "would_ask", "A": "resolved"}
     assert asked == []
-    shop.resolver.require(shop.outcomes(), at_run=False)
+    shop.resolver.require(shop.outcomes(), is_for_run=False)
     with pytest.raises(NotFoundError, match="OTP is missing"):
         shop.resolver.require(shop.outcomes())
     assert shop.values(ask=True) == {"OTP": "123456", "A": "1"}

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from factorywager.formats.one_time import OneTimeCodes
+from factorywager.formats.one_time import Totp
 from factorywager.model import Ref, Secret
 from factorywager.running.commands.export_all import _convert_seed
 from factorywager.running.exports.managers import MANAGERS, ExportedEntry
@@ -65,7 +65,7 @@ def test_keepassxc_shows_the_same_codes_and_alters_only_what_is_named(command: C
     for name, value in SEEDS.items():
         before = int(time.time())
         shown = run_cli("show", "-q", "--totp", "a.kdbx", f"s/{name}")
-        assert shown in {OneTimeCodes.read(value).at(moment) for moment in range(before, int(time.time()) + 1)}
+        assert shown in {Totp.parse(value).code_at(moment) for moment in range(before, int(time.time()) + 1)}
     shown_as = {name: run_cli("show", "-q", "-a", "Password", "a.kdbx", f"s/{name}") for name in OTHERS}
     altered = [name for name, value in OTHERS.items() if shown_as[name] != value]
     assert [each["name"] for each in json.loads(done.out)["altered"]] == altered == ["title"]

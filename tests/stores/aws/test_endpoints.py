@@ -13,7 +13,7 @@ from botocore.session import Session
 
 from factorywager.flow import Deadline, blocking
 from factorywager.stores.aws.endpoints import build_regional_host, find_global_endpoint
-from factorywager.stores.aws.identity import PARAMETERS, SECRETS, TOKENS, AwsIdentity, AwsService
+from factorywager.stores.aws.identity import PARAMETER_STORE, SECRETS_MANAGER, STS, AwsIdentity, AwsService
 from factorywager.stores.store import Terms
 
 pytestmark = pytest.mark.external
@@ -63,7 +63,7 @@ def loader() -> Loader:
     return create_loader()
 
 
-@pytest.mark.parametrize("service", [SECRETS, PARAMETERS, TOKENS], ids=lambda each: each.section)
+@pytest.mark.parametrize("service", [SECRETS_MANAGER, PARAMETER_STORE, STS], ids=lambda each: each.section)
 def test_a_region_s_own_endpoints(service: AwsService, loader: Loader) -> None:
     rules = loader.load_service_model(service.name, "endpoint-rule-set-1")
     provider = EndpointProvider(rules, loader.load_data("partitions"))
@@ -98,7 +98,7 @@ def _asked(service: AwsService, profile: str, loader: Loader) -> str:
 
     client.meta.events.register("before-send", note)
     with pytest.raises(InterruptedError):
-        client.list_secrets() if service is SECRETS else client.describe_parameters()
+        client.list_secrets() if service is SECRETS_MANAGER else client.describe_parameters()
     return found[0].rstrip("/")
 
 
@@ -120,6 +120,6 @@ def test_what_is_configured(
 ) -> None:
     for name, text in environment.items():
         monkeypatch.setenv(name, text)
-    for service in (SECRETS, PARAMETERS):
+    for service in (SECRETS_MANAGER, PARAMETER_STORE):
         access = blocking.run(AwsIdentity(profile, service).access(Terms(Deadline(60), False)))
         assert access.url.removesuffix(":443") == _asked(service, profile, loader)

@@ -113,7 +113,7 @@ def aws(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
         "FACTORYWAGER_STORE": "vault",
     }.items():
         monkeypatch.setenv(name, value)
-    monkeypatch.setattr(KeyPrompt, "ask_code", server.type_code)
+    monkeypatch.setattr(KeyPrompt, "ask_mfa_code", server.type_code)
     yield server
     server.stop()
 
@@ -274,7 +274,7 @@ def test_typing_does_not_count_towards_the_timeout(aws: MockAws, monkeypatch: py
 
     monkeypatch.setattr(request, "time", clock := Clock())
     monkeypatch.setattr(request, "_pauses", [])
-    monkeypatch.setattr(KeyPrompt, "ask_code", type_slowly)
+    monkeypatch.setattr(KeyPrompt, "ask_mfa_code", type_slowly)
     deadline = Deadline(60)
     assert Gather([source(), source()], deadline, "no response").perform() == [("example", None)] * 2
     assert (aws.asked, deadline.passed) == ([SERIAL], False)

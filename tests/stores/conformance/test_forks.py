@@ -88,7 +88,7 @@ def _another(store: Store) -> Store:
 
 def _stretches(store: VaultStore) -> bool:
     """Whether opening it is slow by design."""
-    in_force = store.access.home.read()
+    in_force = store.access.home.read_header()
     return in_force is not None and in_force.header.mode is Mode.PASSPHRASE
 
 

@@ -20,7 +20,7 @@ from factorywager import MemoryStore, Secret, Secrets
 from factorywager.errors import FactoryWagerError, StoreError
 from factorywager.flow import Deadline
 from factorywager.system.bus.blocking import BlockingBus
-from factorywager.system.bus.connection import NO_ANSWER, Bus, make_disconnected_error
+from factorywager.system.bus.connection import NO_RESPONSE_MESSAGE, Bus, make_disconnected_error
 from factorywager.system.bus.wire.conversation import Subscription
 from factorywager.system.bus.wire.message import MethodCall
 from factorywager.system.bus.wire.received import IncomingMessage
@@ -158,15 +158,15 @@ class HostileBus(Bus):
         if arrived is not None:
             arrived += exchange.replies
         if not exchange.settled:
-            raise deadline.error(NO_ANSWER)
+            raise deadline.error(NO_RESPONSE_MESSAGE)
         return exchange.result()
 
     def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         if not subscription.ready:
-            raise deadline.error(NO_ANSWER)
+            raise deadline.error(NO_RESPONSE_MESSAGE)
         return subscription.take()
 
-    def post(self, call: MethodCall) -> None:
+    def send_without_reply(self, call: MethodCall) -> None:
         if not self.closed:
             data, exchange = self.router.send([call])
             self.router.forget(exchange)

@@ -214,7 +214,7 @@ def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeyp
         raise VanishedError("gone")
         yield
 
-    monkeypatch.setattr(module, "read_known", vanishing)
+    monkeypatch.setattr(module, "read_by_cached_path", vanishing)
     with pytest.raises(DeadlineError):
         walk.get(SHORT)
     retry = RETRIES["object vanished"]

@@ -124,7 +124,7 @@ def test_a_locked_keychain_is_no_reason_for_the_vault(mac: KeychainDouble) -> No
 
 
 def test_the_sealed_vault_keeps_its_one_entry_in_the_keychain(mac: KeychainDouble, tmp_path: Path) -> None:
-    from factorywager.model.ref import VAULT
+    from factorywager.model.ref import VAULT_KEYS_SERVICE
     from factorywager.stores.vault.admin import VaultAdmin
     from factorywager.stores.vault.store import VaultStore
     from factorywager.stores.vault.wire import Mode
@@ -133,7 +133,7 @@ def test_the_sealed_vault_keeps_its_one_entry_in_the_keychain(mac: KeychainDoubl
     run(VaultAdmin(vault.access).init(Mode.SEALED, Terms(Deadline(20), False)))
     secrets = Secrets(vault, interactive=False)
     secrets.set_many(SERVICE, {f"name{number}": "made-up" for number in range(10)})
-    assert len(Secrets("keychain", interactive=False).list(VAULT)) == 1
+    assert len(Secrets("keychain", interactive=False).list(VAULT_KEYS_SERVICE)) == 1
     assert Secrets(VaultStore(tmp_path / "vault"), interactive=False).get(SERVICE, "name3") == "made-up"
     vault.close()
 

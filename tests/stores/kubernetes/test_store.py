@@ -133,7 +133,7 @@ def test_another_writer_is_not_overwritten(secrets: Secrets, cluster: Namespace,
 
 
 def test_lists_come_in_pages(secrets: Secrets, cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("factorywager.stores.kubernetes.store.PAGE", 2)
+    monkeypatch.setattr("factorywager.stores.kubernetes.store.PAGE_SIZE", 2)
     for number in range(5):
         cluster.create("secrets", f"page{number}", stringData={"one": "x"})
     cluster.create("secrets", "of-a-program", stringData={"one": "x"}, type="helm.sh/release.v1")

@@ -10,7 +10,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from factorywager import Secret
-from factorywager.api.arguments import MISSING, read_ref, read_set
+from factorywager.api.arguments import MISSING, read_ref, read_set_args
 from factorywager.blocking import Secrets
 from factorywager.middleware.best_practices import list_violations
 from factorywager.model import Ref
@@ -71,13 +71,13 @@ def test_call_forms_mean_the_same(service: str, name: str, value: str) -> None:
     ]
     assert forms == [Ref(service, name)] * len(forms)
     calls = [
-        read_set(service, name, value, MISSING, MISSING),
-        read_set({**entry, "value": value}, MISSING, MISSING, MISSING, MISSING),
-        read_set(entry, MISSING, value, MISSING, MISSING),
-        read_set(service, name, Secret(value), MISSING, MISSING),
-        read_set(name, value, MISSING, MISSING, MISSING, service),
-        read_set(MISSING, name, value, MISSING, MISSING, service),
-        read_set({"name": name, "value": value}, MISSING, MISSING, MISSING, MISSING, service),
+        read_set_args(service, name, value, MISSING, MISSING),
+        read_set_args({**entry, "value": value}, MISSING, MISSING, MISSING, MISSING),
+        read_set_args(entry, MISSING, value, MISSING, MISSING),
+        read_set_args(service, name, Secret(value), MISSING, MISSING),
+        read_set_args(name, value, MISSING, MISSING, MISSING, service),
+        read_set_args(MISSING, name, value, MISSING, MISSING, service),
+        read_set_args({"name": name, "value": value}, MISSING, MISSING, MISSING, MISSING, service),
     ]
     assert all(call.ref == Ref(service, name) and call.value.reveal() == value for call in calls)
 

@@ -20,7 +20,7 @@ from factorywager.operations import Operations
 from factorywager.project.migrated.notes import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.stores.team import storage
-from factorywager.stores.team.opened import OpenTeam
+from factorywager.stores.team.opened import UnlockedTeamFile
 from factorywager.stores.team.store import TeamStore
 from migration.workshop import Workshop
 
@@ -46,7 +46,7 @@ def machine(team: TeamStore, tmp_path: Path) -> Machine:
 def count(monkeypatch: pytest.MonkeyPatch) -> Count:
     """Counts the steps of an action that take longer in a larger file."""
     calls: Counter[str] = Counter()
-    for owner, name in ((storage, "read"), (storage, "replace"), (OpenTeam, "list_damage")):
+    for owner, name in ((storage, "read"), (storage, "replace"), (UnlockedTeamFile, "list_damage")):
         real = getattr(owner, name)
         monkeypatch.setattr(owner, name, lambda *args, name=name, real=real: calls.update([name]) or real(*args))
 

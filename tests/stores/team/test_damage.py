@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.errors import CorruptError, FactoryWagerError, UnreadableWarning
-from factorywager.stores.team.file import FILE, parse_line_names
+from factorywager.stores.team.file import TEAM_FILE_NAME, parse_line_names
 from harness import team
 from harness.command_line import CommandLine
 
@@ -30,7 +30,7 @@ def alice(member: Callable[..., Member]) -> Member:
 
 def _change(member: Member, begins: bytes, change: Callable[[bytes], bytes]) -> int:
     """Damage the first line with these bytes in it; returns its number."""
-    path = member.place / FILE
+    path = member.place / TEAM_FILE_NAME
     lines = path.read_bytes().splitlines(keepends=True)
     number = next(at for at, line in enumerate(lines) if begins in line)
     lines[number] = change(lines[number])
@@ -45,12 +45,12 @@ def _cut(line: bytes) -> bytes:
 
 def test_a_damaged_line_of_keys_is_named(alice: Member) -> None:
     for change in (_cut, lambda line: line.replace(b'{"keys":"YWdl', b'{"keys":"YWdm')):
-        before = (alice.place / FILE).read_bytes()
+        before = (alice.place / TEAM_FILE_NAME).read_bytes()
         number = _change(alice, b'"keys"', change)
         with pytest.raises(CorruptError, match=f"line {number} of factorywager.team is damaged") as caught:
             Secrets(alice.store).get(SERVICE, "one")
         assert "team repair" in str(caught.value.hint)
-        (alice.place / FILE).write_bytes(before)
+        (alice.place / TEAM_FILE_NAME).write_bytes(before)
 
 
 @pytest.mark.parametrize(
@@ -82,7 +82,7 @@ def test_nobody_loses_access_because_his_line_is_damaged(alice: Member, member: 
 @pytest.mark.external
 def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
     team.begin(command)
-    path = command.directory / FILE
+    path = command.directory / TEAM_FILE_NAME
     _commit(command)
     assert command("set", "newer", "--store", "team", stdin=b"made-up-newer").status == 0
     lines = path.read_bytes().splitlines(keepends=True)
@@ -104,7 +104,7 @@ def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
 @pytest.mark.external
 def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: CommandLine) -> None:
     team.begin(command)
-    path = command.directory / FILE
+    path = command.directory / TEAM_FILE_NAME
     _commit(command)
     content = path.read_bytes()
     path.unlink()
@@ -121,7 +121,7 @@ def test_a_file_that_was_lost_comes_back_and_no_team_takes_its_place(command: Co
 @pytest.mark.external
 def test_a_file_that_a_crash_has_emptied_comes_back(command: CommandLine) -> None:
     team.begin(command)
-    path = command.directory / FILE
+    path = command.directory / TEAM_FILE_NAME
     _commit(command)
     content = path.read_bytes()
     without_keys = b"".join(line for line in content.splitlines(keepends=True) if b'"keys"' not in line)
@@ -138,7 +138,7 @@ def test_what_git_does_not_have_either_is_not_to_be_repaired_again(command: Comm
         refused = command("team", "repair", *more)
         assert (refused.status, "team repair" in refused.err, "team init" in refused.err) == (10, False, True)
     team.begin(command)
-    (command.directory / FILE).write_bytes(b"")
+    (command.directory / TEAM_FILE_NAME).write_bytes(b"")
     refused = command("team", "repair")
     assert (refused.status, "team repair" in refused.err, "or in its last committed version" in refused.err) == (
         14,
@@ -149,7 +149,7 @@ def test_what_git_does_not_have_either_is_not_to_be_repaired_again(command: Comm
 
 def _commit(command: CommandLine) -> None:
     git = ["git", "-c", "user.name=alice", "-c", "user.email=alice@example.com"]
-    for words in (["init", "-q"], ["add", FILE], ["commit", "-qm", "Begin"]):
+    for words in (["init", "-q"], ["add", TEAM_FILE_NAME], ["commit", "-qm", "Begin"]):
         subprocess.run([*git, *words], cwd=command.directory, check=True, timeout=60)
 
 

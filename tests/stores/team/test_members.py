@@ -25,8 +25,8 @@ from factorywager.errors import (
     UnavailableError,
 )
 from factorywager.stores.registry import open_user_store
-from factorywager.stores.team.file import FILE, decode_team_file
-from factorywager.stores.team.opened import OpenTeam
+from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file
+from factorywager.stores.team.opened import UnlockedTeamFile
 from factorywager.stores.team.store import TeamStore
 from factorywager.system.files.exchange import FileDraft
 from harness import team
@@ -55,11 +55,11 @@ def alice(member: Make) -> Member:
 
 
 def _rows(member: Member) -> list[dict[str, object]]:
-    return [json.loads(row) for row in (member.place / FILE).read_bytes().splitlines()]
+    return [json.loads(row) for row in (member.place / TEAM_FILE_NAME).read_bytes().splitlines()]
 
 
 def _write(member: Member, rows: list[dict[str, object]]) -> None:
-    (member.place / FILE).write_text("".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows))
+    (member.place / TEAM_FILE_NAME).write_text("".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows))
 
 
 def test_a_team_whose_lines_git_would_not_merge_is_none(member: Make) -> None:
@@ -115,7 +115,7 @@ def test_who_has_left_reads_nothing_new_and_what_he_knew_is_listed(alice: Member
     bob = member()
     alice.add("bob", bob.key)
     assert _get(bob) == "made-up-one"
-    before = (alice.place / FILE).read_bytes()
+    before = (alice.place / TEAM_FILE_NAME).read_bytes()
     alice.remove("bob")
     _set(alice, "made-up-new", "later")
     with pytest.raises(AccessDeniedError):
@@ -124,7 +124,11 @@ def test_who_has_left_reads_nothing_new_and_what_he_knew_is_listed(alice: Member
     _set(alice, "made-up-replaced")
     assert alice.team().exposed == []
     old = {line.key for lines in decode_team_file(before).lines.values() for line in lines}
-    new = {line.key for lines in decode_team_file((alice.place / FILE).read_bytes()).lines.values() for line in lines}
+    new = {
+        line.key
+        for lines in decode_team_file((alice.place / TEAM_FILE_NAME).read_bytes()).lines.values()
+        for line in lines
+    }
     assert not old & new
 
 
@@ -196,7 +200,7 @@ def test_a_file_that_somebody_else_made_for_the_same_members_is_refused(alice: M
     """Public keys are public: an attacker who can push could give the team a new key, and read what they store next."""
     mallory = member(alice.place)
     key = alice.key
-    (alice.place / FILE).unlink()
+    (alice.place / TEAM_FILE_NAME).unlink()
     mallory.init("alice")
     mallory.add("alice2", key)
     alice.store.close()  # as the next command would find it
@@ -209,7 +213,7 @@ def test_who_has_stored_something_there_has_seen_the_team_too(alice: Member, mem
     key = bob.key
     alice.add("bob", key)
     _set(bob, "made-up-two")
-    (alice.place / FILE).unlink()
+    (alice.place / TEAM_FILE_NAME).unlink()
     mallory.init("alice")
     mallory.add("bob", key)
     bob.store.close()
@@ -222,43 +226,45 @@ def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice
         alice.add(name, member().key)
     versions = []
     for name in ("bob", "carol"):
-        versions.append((alice.place / FILE).read_bytes())
+        versions.append((alice.place / TEAM_FILE_NAME).read_bytes())
         alice.remove(name)
-    present = (alice.place / FILE).read_bytes()
+    present = (alice.place / TEAM_FILE_NAME).read_bytes()
     for version in versions:
-        (alice.place / FILE).write_bytes(version)
+        (alice.place / TEAM_FILE_NAME).write_bytes(version)
         alice.store.close()
         with pytest.warns(BestPracticeWarning, match="before a member was removed"):
             assert _get(alice) == "made-up-one"
         with pytest.raises(ConflictError, match="could read anything you store in it") as caught:
             _set(alice, "made-up-two")
         assert "git checkout" in str(caught.value.hint)
-        assert (alice.place / FILE).read_bytes() == version
-    (alice.place / FILE).write_bytes(present)
+        assert (alice.place / TEAM_FILE_NAME).read_bytes() == version
+    (alice.place / TEAM_FILE_NAME).write_bytes(present)
     _set(alice, "made-up-two")
 
 
 def test_many_entries_are_stored_by_one_look_at_the_members(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a look for each, an import of a thousand values into a file of a hundred members took half a minute."""
-    looks, me = [], OpenTeam.find_own_name
-    monkeypatch.setattr(OpenTeam, "find_own_name", lambda opened: looks.append(opened) or me(opened))
+    looks, me = [], UnlockedTeamFile.find_own_name
+    monkeypatch.setattr(UnlockedTeamFile, "find_own_name", lambda opened: looks.append(opened) or me(opened))
     Secrets(alice.store).set_many(SERVICE, {f"made-up-{at}": "made-up" for at in range(20)})
     assert len(looks) == 1
     assert {
-        line.by for lines in decode_team_file((alice.place / FILE).read_bytes()).lines.values() for line in lines
+        line.by
+        for lines in decode_team_file((alice.place / TEAM_FILE_NAME).read_bytes()).lines.values()
+        for line in lines
     } == {"alice"}
 
 
 def test_the_file_shows_neither_a_value_nor_its_length(alice: Member) -> None:
     _set(alice, "made-up", "short")
     _set(alice, "made-up-and-longer-than-that", "longer")
-    text = (alice.place / FILE).read_text()
+    text = (alice.place / TEAM_FILE_NAME).read_text()
     assert "made-up" not in text
     assert len({len(str(row["sealed"])) for row in _rows(alice) if row.get("name") in ("short", "longer")}) == 1
 
 
 def test_a_damaged_file_is_an_error_and_not_an_empty_one(alice: Member) -> None:
-    file = alice.place / FILE
+    file = alice.place / TEAM_FILE_NAME
     for raw in (b"", b"{}\n", file.read_bytes()[:-40], b'{"factorywager-team":2}\n'):
         file.write_bytes(raw)
         with pytest.raises(FactoryWagerError) as caught:
@@ -276,7 +282,7 @@ def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> No
     subprocess.run(["age-keygen", "-o", identity], check=True, capture_output=True, timeout=60)
     public = next(line for line in identity.read_text().splitlines() if "public key" in line).split()[-1]
     alice.add("bob", public)
-    (envelope,) = decode_team_file((alice.place / FILE).read_bytes()).envelopes
+    (envelope,) = decode_team_file((alice.place / TEAM_FILE_NAME).read_bytes()).envelopes
     done = subprocess.run(
         ["age", "--decrypt", "-i", identity], input=envelope, check=True, capture_output=True, timeout=60
     )
@@ -294,7 +300,9 @@ def test_a_member_with_an_ssh_key(alice: Member, tmp_path: Path, monkeypatch: py
     assert Secrets(bob).get(SERVICE, "token") == "made-up-one"
     Secrets(bob).set(SERVICE, "token", "bob's")
     assert _get(alice) == "bob's"
-    assert {line.by for line in decode_team_file((alice.place / FILE).read_bytes()).lines[SERVICE, "token"]} == {"bob"}
+    assert {
+        line.by for line in decode_team_file((alice.place / TEAM_FILE_NAME).read_bytes()).lines[SERVICE, "token"]
+    } == {"bob"}
     bob.close()
 
 

@@ -13,7 +13,7 @@ from factorywager.blocking import Secrets
 from factorywager.errors import AccessDeniedError, ConflictError, CorruptError, UnreadableWarning
 from factorywager.flow import blocking
 from factorywager.model import Ref
-from factorywager.stores.team.file import FILE, decode_team_file
+from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file
 
 from .conftest import Member
 
@@ -39,7 +39,7 @@ class Team:
 
     @staticmethod
     def file(member: Member) -> Path:
-        return member.place / FILE
+        return member.place / TEAM_FILE_NAME
 
     @staticmethod
     def set(member: Member, **values: str) -> None:

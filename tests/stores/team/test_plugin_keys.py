@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.stores.team.file import FILE, decode_team_file, encode_team_file
+from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file, encode_team_file
 from harness.age_keys import create_age_key
 from harness.command_line import CommandLine
 from harness.mocks.age_plugin_mock import PIN, encode_bech32, generate_key, install_plugin
@@ -51,7 +51,7 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
     assert "not a member" in command(*GET, env=carol).err
     assert command("team", "add", "carol", public).status == 0
     assert command(*GET, env=carol).out.strip() == command(*GET).out.strip() == b"made-up"
-    (envelope,) = decode_team_file((command.directory / FILE).read_bytes()).envelopes
+    (envelope,) = decode_team_file((command.directory / TEAM_FILE_NAME).read_bytes()).envelopes
     assert run_age(command, "-d", "-i", "key", stdin=envelope) == run_age(
         command, "-d", "-i", "identity", stdin=envelope
     )
@@ -67,7 +67,7 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
 
 def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: CommandLine, plugin: Path) -> None:
     begin(command)
-    file = command.directory / FILE
+    file = command.directory / TEAM_FILE_NAME
     before = decode_team_file(file.read_bytes()).envelopes
     assert command("team", "add", "carol", write_key(command)).status == 0
     book = decode_team_file(file.read_bytes())

@@ -14,7 +14,7 @@ from factorywager.blocking import Secrets
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.operations import Operations
-from factorywager.stores.team.file import FILE
+from factorywager.stores.team.file import TEAM_FILE_NAME
 
 from .conftest import Member
 
@@ -53,7 +53,7 @@ def test_each_team_has_rotations_of_its_own(teams: list[Member]) -> None:
 
 
 def test_a_rotation_can_be_taken_back_on_another_branch(teams: list[Member]) -> None:
-    file = teams[0].place / FILE
+    file = teams[0].place / TEAM_FILE_NAME
     before = file.read_bytes()
     mine = _rotations(teams[0])
     run(mine.rotate(RotationTask(REF, "generated", {})))

@@ -18,7 +18,7 @@ from factorywager.flow.blocking import run
 from factorywager.middleware.history.archive import HistoryArchive
 from factorywager.middleware.offline.copies import OfflineCache
 from factorywager.model import Ref, Secret
-from factorywager.model.home import records_home
+from factorywager.model.home import records_directory
 from factorywager.operations import Operations
 from factorywager.records.vaults import KeyStore
 from factorywager.stores.registry import open_user_store
@@ -68,7 +68,7 @@ class Household:
         operations = Operations(store)
         for name, value in VALUES.items():
             run(operations.set(Ref(SERVICE, name), Secret(value)))
-        archive = HistoryArchive(records_home("history", "vault"), KeyStore(operations))
+        archive = HistoryArchive(records_directory("history", "vault"), KeyStore(operations))
         run(archive.keep(SERVICE, {"former": Secret("made-up")}, terms()))
         store.close()
         copy = OfflineCache("openbao", "https://bao.example.com", Operations(open_user_store()))

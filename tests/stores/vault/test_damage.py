@@ -170,7 +170,7 @@ def test_an_entry_moved_onto_anothers_place_is_not_read(pristine: Path) -> None:
     store = VaultStore(pristine)
     assert read(store, "entry-1") == VALUES["entry-1"]
     with store.access.writing(terms().deadline) as opened:
-        sealed = opened.engine.value("select sealed from versions where name = 'entry-2'")
+        sealed = opened.engine.fetch_value("select sealed from versions where name = 'entry-2'")
         opened.engine.execute("update versions set sealed = ? where name = 'entry-1'", (sealed,))
     with pytest.raises(CorruptError, match=f"{SERVICE}/entry-1"):
         read(store, "entry-1")
@@ -191,7 +191,7 @@ def test_an_earlier_version_does_not_pass_for_the_current_one(pristine: Path) ->
     store = VaultStore(pristine)
     put(store, "entry-1", "made-up-newer")
     with store.access.writing(terms().deadline) as opened:
-        old = opened.engine.value("select sealed from versions where name = 'entry-1' and number = 1")
+        old = opened.engine.fetch_value("select sealed from versions where name = 'entry-1' and number = 1")
         opened.engine.execute("update versions set sealed = ? where name = 'entry-1' and number = 2", (old,))
     with pytest.raises(CorruptError):
         read(store, "entry-1")

@@ -231,7 +231,7 @@ def test_a_header_that_was_changed_while_the_kernel_keeps_the_key(
         with pytest.raises(FactoryWagerError):
             read(vault, "entry")
     finally:
-        kernel_keyring.forget(header)
+        kernel_keyring.revoke_key(header)
 
 
 @pytest.mark.parametrize("cost", [(4 << 20, 1), (1 << 20, 100), (64 << 10, 100), (8, 1 << 30), (1 << 30, 1), (8, -1)])
@@ -322,7 +322,7 @@ def test_a_kill_leaves_no_kernel_key_without_a_timeout(
     vault = open_vault()
     run(admin(vault).init(Mode.PASSPHRASE, terms(), ask(PHRASE)))
     header = _header(home)
-    description = f"factorywager:vault:{header.entry}"
+    description = f"factorywager:vault:{header.key_entry_name}"
     code = f"""
 import os, signal
 from factorywager.stores.vault.wire import decode_header, random_key
@@ -348,7 +348,7 @@ kernel.keep(decode_header(open({str(home / "vault.header")!r}, "rb").read()), ra
         eventually(lambda: all(key[3] != "perm" for key in mine()), "no key without a timeout is left")
         assert calls < 6 or len(mine()) == 1, "with all its calls done, the key is there"
     finally:
-        kernel_keyring.forget(header)
+        kernel_keyring.revoke_key(header)
 
 
 def test_a_kernel_key_also_expires_by_its_timestamp(
@@ -359,7 +359,7 @@ def test_a_kernel_key_also_expires_by_its_timestamp(
     header = _header(home)
     key = formats.random_key()
     try:
-        kernel_keyring.keep(header, key, 3600)
+        kernel_keyring.cache_key(header, key, 3600)
         assert kernel_keyring.find(header) is not None
         now = time.time()
         monkeypatch.setattr(time, "time", lambda: now + 3601)
@@ -367,7 +367,7 @@ def test_a_kernel_key_also_expires_by_its_timestamp(
         monkeypatch.undo()
         assert kernel_keyring.find(header) is None, "and it is revoked"
     finally:
-        kernel_keyring.forget(header)
+        kernel_keyring.revoke_key(header)
 
 
 def _copied(source: Path | None, target: Path) -> str:

@@ -183,10 +183,10 @@ def test_a_vault_being_made_is_not_taken_for_one_that_lost_its_header(tmp_path: 
     seen = {True: 0, False: 0}
     for number in range(30):
         home = VaultDirectory(tmp_path / f"vault-{number}")
-        seen[home.read() is None] += 1
+        seen[home.read_header() is None] += 1
         makers = [fork(lambda home=home: put(VaultStore(home.path), "entry", "made-up")) for _ in range(3)]
         while makers:
-            seen[home.read() is None] += 1
+            seen[home.read_header() is None] += 1
             pid, status = os.waitpid(makers[0], os.WNOHANG)
             if pid:
                 assert status == 0

@@ -23,7 +23,7 @@ from factorywager.errors import (
 )
 from factorywager.flow.progress import Progress
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import VAULT
+from factorywager.model.ref import VAULT_KEYS_SERVICE
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Options
 from factorywager.stores.vault import kernel_keyring
@@ -291,7 +291,7 @@ def test_an_unlocked_vault_locks_itself(
 def test_a_kept_key_is_of_no_use_after_a_rekey(vault: VaultStore, passphrase_file: Path) -> None:
     run(admin(vault).init(Mode.PASSPHRASE, terms()))
     run(admin(vault).unlock(60, terms()))
-    header = vault.access.home.read().header
+    header = vault.access.home.read_header().header
     run(admin(vault).rekey(None, terms(), ask("another made-up phrase")))
     assert kernel_keyring.find(header) is None
     vault.close()
@@ -332,7 +332,7 @@ def test_one_entry_in_another_store_seals_the_vault(open_vault: Callable[..., Va
     for number in range(5):
         put(vault, f"entry-{number}", "made-up" * 1000)
     (info,) = run(keeper.list(None, terms()))
-    assert info.service == VAULT
+    assert info.service == VAULT_KEYS_SERVICE
     assert info.name.startswith(f"{status.vault_id}-")
     value = run(keeper.get(Ref(info.service, info.name), terms()))
     assert value is not None

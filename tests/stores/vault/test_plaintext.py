@@ -67,13 +67,13 @@ def test_what_is_deleted_is_gone_from_the_pages(home: Path) -> None:
     full = run(admin(vault).status(terms())).size
     run(vault.delete(Ref(SERVICE, NAME), terms()))
     with vault.access.borrow(terms().deadline) as opened:
-        assert opened.engine.value("pragma freelist_count") == 0
-        assert opened.engine.value("pragma secure_delete") == 1
-        assert opened.engine.value("pragma journal_mode") == "truncate"
-        assert opened.engine.value("pragma synchronous") == 2
-        assert opened.engine.value("pragma temp_store") == 2  # in memory
-        assert opened.engine.value("pragma trusted_schema") == 0
-        assert opened.engine.value("pragma cell_size_check") == 1
-        assert opened.engine.value("pragma cipher") == "chacha20"
+        assert opened.engine.fetch_value("pragma freelist_count") == 0
+        assert opened.engine.fetch_value("pragma secure_delete") == 1
+        assert opened.engine.fetch_value("pragma journal_mode") == "truncate"
+        assert opened.engine.fetch_value("pragma synchronous") == 2
+        assert opened.engine.fetch_value("pragma temp_store") == 2  # in memory
+        assert opened.engine.fetch_value("pragma trusted_schema") == 0
+        assert opened.engine.fetch_value("pragma cell_size_check") == 1
+        assert opened.engine.fetch_value("pragma cipher") == "chacha20"
     assert run(admin(vault).status(terms())).size < full, "the file shrinks with its contents"
     vault.close()

@@ -26,9 +26,9 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline, asynchronous
 from factorywager.model import Ref, Secret
-from factorywager.model.home import records_home
+from factorywager.model.home import records_directory
 from factorywager.model.locked import LockedBuffer
-from factorywager.model.ref import VAULT
+from factorywager.model.ref import VAULT_KEYS_SERVICE
 from factorywager.operations import Operations
 from factorywager.records.vaults import KeyStore, RecordVault
 from factorywager.stores.memory import MemoryStore
@@ -196,7 +196,7 @@ def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
     vault = open_vault(os_store=keeper)
     run(admin(vault).init(Mode.KEY_FILE, terms()))
     put(vault, "entry", "made-up")
-    real = generations._replace
+    real = generations._copy_and_commit
 
     def late(access: object, before: object, header: object, master: object, *rest: object) -> object:
         go.wait(60)
@@ -205,7 +205,7 @@ def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
         finally:
             done.set()
 
-    monkeypatch.setattr(generations, "_replace", late)
+    monkeypatch.setattr(generations, "_copy_and_commit", late)
     new = tmp_path / "new.key"
     path = str(new) if mode is Mode.KEY_FILE else None
     with pytest.raises(DeadlineError):
@@ -250,13 +250,13 @@ def test_a_key_that_the_kernel_kept_opens_nothing(open_vault: Callable[..., Vaul
     kept = kernel_keyring.find(before)
     assert kept is not None
     run(admin(vault).rekey(None, terms(), ask("another made-up phrase")))
-    kernel_keyring.keep(before, kept.master, 60)  # as another session's keyring may have it still
+    kernel_keyring.cache_key(before, kept.master, 60)  # as another session's keyring may have it still
     try:
         assert kernel_keyring.find(_header(home)) is None
         with pytest.raises(apsw.NotADBError):
             _sealed(home, kept.master)
     finally:
-        kernel_keyring.forget(before)
+        kernel_keyring.revoke_key(before)
 
 
 def test_a_rekey_invalidates_the_key_in_the_os_store(open_vault: Callable[..., VaultStore], home: Path) -> None:
@@ -265,7 +265,7 @@ def test_a_rekey_invalidates_the_key_in_the_os_store(open_vault: Callable[..., V
     run(admin(vault).init(Mode.SEALED, terms()))
     put(vault, "entry", "made-up")
     before = _header(home)
-    value = run(keeper.get(Ref(VAULT, before.entry), terms()))
+    value = run(keeper.get(Ref(VAULT_KEYS_SERVICE, before.key_entry_name), terms()))
     assert value is not None
     leaked = bytes.fromhex(value.reveal())
     run(admin(vault).rekey(None, terms()))
@@ -349,7 +349,7 @@ def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: P
     home = Path(json.loads(command("vault", "status", "--json").out)["path"])
     records = home / "migrations" / "vault"
     before = _header(records)
-    leaked = command("--store", "vault", "--service", VAULT, "get", before.entry)
+    leaked = command("--store", "vault", "--service", VAULT_KEYS_SERVICE, "get", before.key_entry_name)
     assert leaked.status == 0, leaked.err
     assert command("vault", "rekey").status == 0
     _assert_shut_out(records, before, bytes.fromhex(leaked.out.decode().strip()))
@@ -360,11 +360,11 @@ def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: P
 
 def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
     operations = Operations(VaultStore())
-    sealed = RecordVault(records_home("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
+    sealed = RecordVault(records_directory("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
     run(sealed.write(lambda entries: entries.set(Ref("a", "b"), Secret("made-up"), None), terms()))
-    records = Path(records_home("offline", "openbao-1"))
+    records = Path(records_directory("offline", "openbao-1"))
     before = _header(records)
-    leaked = run(operations.require(Ref(VAULT, before.entry))).reveal()
+    leaked = run(operations.require(Ref(VAULT_KEYS_SERVICE, before.key_entry_name))).reveal()
     run(VaultOperations(operations).rekey(None, None))
     _assert_shut_out(records, before, bytes.fromhex(leaked))
     operations.close()

@@ -95,7 +95,7 @@ def test_deleting_takes_the_versions_along(vault: VaultStore, home: Path) -> Non
     assert numbers(vault) == []
     assert run(vault.get_version(ENTRY, 1, terms())) is None
     with vault.access.borrow(terms().deadline) as opened:
-        assert opened.engine.value("select count(*) from versions") == 0
+        assert opened.engine.fetch_value("select count(*) from versions") == 0
 
 
 def test_several_are_written_as_one_change(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -261,6 +261,6 @@ def test_a_vault_that_is_made_while_another_caller_looks_has_not_vanished(
         vault.access._was_opened = True  # by a caller that has made it since this one looked
         return None
 
-    real = vault.access.home.read
-    monkeypatch.setattr(vault.access.home, "read", read_header)
+    real = vault.access.home.read_header
+    monkeypatch.setattr(vault.access.home, "read_header", read_header)
     assert read(vault, "entry") == "made-up"

@@ -233,14 +233,14 @@ def test_a_vault_that_gets_a_new_key_while_it_is_opened(open_vault: Callable[...
     one, other = open_vault(os_store=keeper), open_vault(os_store=keeper)
     run(admin(other).init(mode, terms()))
     put(other, "entry", "made-up")
-    open_key = one.access.keys.open
+    open_key = one.access.keys.unwrap_master_key
 
     def open_late(*header: object, **options: object) -> object:
-        one.access.keys.open = open_key
+        one.access.keys.unwrap_master_key = open_key
         run(admin(other).rekey(None, terms()))
         return open_key(*header, **options)
 
-    one.access.keys.open = open_late
+    one.access.keys.unwrap_master_key = open_late
     assert read(one, "entry") == "made-up"
 
 
@@ -282,7 +282,7 @@ def test_a_writer_that_waited_for_a_rekey_writes_to_the_new_vault(
     rekeying, writing = open_vault(), open_vault()
     put(writing, "entry", "made-up-old")
     assert read(rekeying, "entry") == "made-up-old"
-    commit = rekeying.access.home.commit_over
+    commit = rekeying.access.home.commit_replacement
     begun = threading.Event()
 
     def write() -> None:
@@ -296,7 +296,7 @@ def test_a_writer_that_waited_for_a_rekey_writes_to_the_new_vault(
         assert begun.wait(60)
         commit(header, before)
 
-    rekeying.access.home.commit_over = commit_while_another_waits
+    rekeying.access.home.commit_replacement = commit_while_another_waits
     run(admin(rekeying).rekey(None, terms()))
     thread.join(60)
     assert read(open_vault(), "entry") == "made-up-new"

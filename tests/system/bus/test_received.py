@@ -185,7 +185,7 @@ def test_any_bytes(data: bytes) -> None:
 def test_a_body_that_is_not_what_its_signature_says(found: dict[str, tuple], body: bytes) -> None:
     """The header is right, the lengths of header and body agree, and the body is anything."""
     raw = bytearray(reply(found))
-    start = IncomingMessage(bytes(raw)).start
+    start = IncomingMessage(bytes(raw)).body_offset
     raw[start:] = body
     raw[4:8] = struct.pack("<I", len(body))
     _judge(bytes(raw))
@@ -258,7 +258,7 @@ def test_one_secret_is_read_as_jeepney_reads_it(
 def test_one_secret_of_any_bytes(body: bytes) -> None:
     """The header is right, and the body is anything: jeepney reads the same, or it is a `PlatformError`."""
     raw = bytearray(_single(("/", b"", b"", ""), Endianness.little))
-    raw[IncomingMessage(bytes(raw)).start :] = body
+    raw[IncomingMessage(bytes(raw)).body_offset :] = body
     raw[4:8] = struct.pack("<I", len(body))
     try:
         read = api.parse_secret(IncomingMessage(bytes(raw)))

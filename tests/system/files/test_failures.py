@@ -26,9 +26,15 @@ from factorywager.errors import (
 )
 from factorywager.flow import Deadline
 from factorywager.system.files import exchange
-from factorywager.system.files.descriptor import PLAIN, FileErrors, describe_skip_reason
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS, FileErrors, describe_skip_reason
 from factorywager.system.files.exchange import FileDraft
-from factorywager.system.files.private import check_private, create_private, make_directory, read_private, remove
+from factorywager.system.files.private import (
+    check_private,
+    create_private,
+    make_private_directory,
+    read_private,
+    remove,
+)
 from factorywager.system.files.reading import FileKind, open_no_follow, read_regular_file, read_user_file
 from factorywager.system.files.writing import create_atomically, write_atomically
 from harness.forks import fork, status_of
@@ -56,7 +62,7 @@ MEANINGS = {
 @pytest.mark.parametrize(("number", "meaning"), MEANINGS.items(), ids=[errno.errorcode[number] for number in MEANINGS])
 def test_a_number_has_one_meaning(number: int, meaning: type[StoreError]) -> None:
     for act in ("read", "write to", "replace", "use"):
-        error = PLAIN.translate(OSError(number, os.strerror(number)), "/some/file", act)  # type: ignore[arg-type]
+        error = DEFAULT_FILE_ERRORS.translate(OSError(number, os.strerror(number)), "/some/file", act)  # type: ignore[arg-type]
         assert type(error) is meaning
         assert "/some/file" in error.message
         assert (error.native == number) == (meaning is PlatformError)
@@ -69,13 +75,13 @@ def test_a_room_adds_its_store_and_its_hint() -> None:
 
 def test_a_link_or_a_loop_of_links_is_refused() -> None:
     loop = OSError(errno.ELOOP, "x")
-    assert type(PLAIN.translate(loop, "f", "use", follows_links=False)) is AccessDeniedError
-    assert "too many levels of symbolic links" in PLAIN.translate(loop, "f", "read").message
+    assert type(DEFAULT_FILE_ERRORS.translate(loop, "f", "use", follows_links=False)) is AccessDeniedError
+    assert "too many levels of symbolic links" in DEFAULT_FILE_ERRORS.translate(loop, "f", "read").message
 
 
 def test_a_path_through_a_file_is_missing_or_wrong() -> None:
-    assert type(PLAIN.translate(OSError(errno.ENOTDIR, "x"), "f", "read")) is NotFoundError
-    assert type(PLAIN.translate(OSError(errno.ENOTDIR, "x"), "f", "use")) is PlatformError
+    assert type(DEFAULT_FILE_ERRORS.translate(OSError(errno.ENOTDIR, "x"), "f", "read")) is NotFoundError
+    assert type(DEFAULT_FILE_ERRORS.translate(OSError(errno.ENOTDIR, "x"), "f", "use")) is PlatformError
 
 
 @pytest.mark.parametrize(
@@ -155,7 +161,7 @@ def test_a_search_waits_for_no_pipe_and_follows_no_link(tmp_path: Path) -> None:
 def test_directories_above_a_private_one_are_private_too(tmp_path: Path) -> None:
     before = os.umask(0)
     try:
-        make_directory(str(tmp_path / "state" / "program" / "records"))
+        make_private_directory(str(tmp_path / "state" / "program" / "records"))
     finally:
         os.umask(before)
     for path in ("state", "state/program", "state/program/records"):
@@ -166,7 +172,7 @@ def test_directories_above_a_private_one_are_private_too(tmp_path: Path) -> None
 def test_a_directory_where_none_can_be_made() -> None:
     """``/proc`` is there, and says of a directory in it that there is no such file."""
     with pytest.raises(NotFoundError):
-        make_directory("/proc/made-up/below")
+        make_private_directory("/proc/made-up/below")
 
 
 def test_a_private_file_is_private_from_the_first_moment(tmp_path: Path) -> None:
@@ -267,7 +273,7 @@ def test_a_file_system_without_links_attributes_and_exchange(tmp_path: Path, mon
     monkeypatch.setattr(os, "listxattr", lacking(errno.ENOTSUP))
     draft = FileDraft(str(tmp_path / "file"), str(tmp_path / "draft"), KIND)
     draft.write(b"old", 0o640)
-    draft.place()
+    draft.move_into_place()
     assert create_atomically(str(tmp_path / "key"), b"key")
     assert not create_atomically(str(tmp_path / "key"), b"another")
     draft.write(b"new")
@@ -408,13 +414,13 @@ def test_a_file_that_another_program_changed_is_left_as_it_is(tmp_path: Path) ->
         draft.swap(b"old")
     draft.write(b"new")
     with pytest.raises(ConflictError, match="another process"):
-        draft.place()
+        draft.move_into_place()
     assert path.read_bytes() == b"theirs"
     path.unlink()
     draft.write(b"new", 0o640)
     with pytest.raises(ConflictError):
         draft.swap(b"old")
     draft.write(b"new", 0o640)
-    draft.place()
+    draft.move_into_place()
     assert (path.read_bytes(), path.stat().st_mode & 0o777) == (b"new", 0o640)
     assert os.listdir(tmp_path) == ["file"]

@@ -54,7 +54,7 @@ def test_an_exchange(tmp_path: Path, there: bool) -> None:
             draft.swap(b"old")
         else:
             draft.write(b"new", 0o600)
-            draft.place()
+            draft.move_into_place()
 
     def look() -> None:
         found = path.read_bytes() if path.exists() else None

@@ -16,7 +16,7 @@ from harness.forks import fork, status_of
 
 
 def acquire(path: Path, seconds: float) -> lock.FileLock:
-    return run(lock.acquire(str(path), Deadline(seconds), busy="the other did not end", hint="wait for it"))
+    return run(lock.acquire(str(path), Deadline(seconds), busy_message="the other did not end", hint="wait for it"))
 
 
 def test_one_holder_at_a_time_and_none_after_its_death(tmp_path: Path) -> None:

@@ -8,13 +8,13 @@ from functools import partial
 import pytest
 
 from factorywager.flow import Deadline
-from factorywager.system.files.descriptor import read_now
+from factorywager.system.files.descriptor import read_blocking
 from factorywager.system.files.threaded_reader import ThreadedReader
 
 
 def test_data_after_a_timeout_arrives_whole_even_in_a_smaller_buffer() -> None:
     source, sink = os.pipe()
-    reader = ThreadedReader(partial(read_now, source))
+    reader = ThreadedReader(partial(read_blocking, source))
     for _ in range(3):
         assert reader.read_into(memoryview(bytearray(100)), Deadline(0)) is None
     os.write(sink, b"0123456789")

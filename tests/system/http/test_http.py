@@ -201,7 +201,7 @@ def test_a_server_that_ends_during_the_handshake_may_be_asked_again(
             closing(sockets.SocketStream("127.0.0.1", port, Deadline(AMPLE))) as stream,
             pytest.raises(kind) as of_stream,
         ):
-            stream.encrypt(TlsPolicy(TlsMode.REQUIRE))
+            stream.start_tls(TlsPolicy(TlsMode.REQUIRE))
     assert type(of_http) is type(of_stream.value) is kind
 
 
@@ -250,7 +250,7 @@ def test_a_header_that_cannot_be_sent(serve, client: HttpClient, drive, header: 
 def test_one_connection_serves_many_requests(serve, drive, tmp_path: Path, tls: bool) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server() if tls else None)
-    client = HttpClient(authorities=str(authority.file))
+    client = HttpClient(ca_certs=str(authority.file))
     for _ in range(3):
         assert drive(get(client, server.url)).status == 200
     assert server.connections == 1

@@ -73,7 +73,7 @@ def test_authorities_in_a_directory_and_in_a_text(proxy: Proxy, authority: Autho
     (directory / "company.pem").write_bytes(authority.file.read_bytes())
     (directory / "README").write_text("made up")
     for authorities in (str(directory), authority.file.read_text()):
-        client = HttpClient(authorities=authorities, proxy=("127.0.0.1", proxy.port))
+        client = HttpClient(ca_certs=authorities, proxy=("127.0.0.1", proxy.port))
         assert _read(client, f"https://{HOST}/") == b"hello"
 
 
@@ -104,32 +104,32 @@ def test_a_proxy_that_refuses_is_named(proxy: Proxy, monkeypatch: pytest.MonkeyP
 def test_no_proxy_exempts_matching_hosts(monkeypatch: pytest.MonkeyPatch, exceptions: str, spared: bool) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", exceptions)
-    assert (find_proxy("Secrets.example", 443, like_requests=True) is None) is spared
+    assert (find_proxy("Secrets.example", 443, use_system_proxy=True) is None) is spared
 
 
 def test_no_proxy_accepts_addresses_and_networks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     monkeypatch.setenv("NO_PROXY", "10.0.0.0/8,192.0.2.7,[2001:db8::1]:443")
     spared = ["10.1.2.3", "192.0.2.7", "2001:db8::1"]
-    assert [find_proxy(host, 443, like_requests=True) for host in spared] == [None] * 3
-    assert find_proxy("192.0.2.8", 443, like_requests=True) is not None
+    assert [find_proxy(host, 443, use_system_proxy=True) for host in spared] == [None] * 3
+    assert find_proxy("192.0.2.8", 443, use_system_proxy=True) is not None
 
 
 def test_this_machine_is_reached_as_the_service_s_own_program_does(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HTTPS_PROXY", "http://proxy:3128")
     for host in ("localhost", "127.0.0.1", "::1"):
-        assert find_proxy(host, 443, like_requests=False) is None
-        assert find_proxy(host, 443, like_requests=True) is not None
+        assert find_proxy(host, 443, use_system_proxy=False) is None
+        assert find_proxy(host, 443, use_system_proxy=True) is not None
 
 
 @pytest.mark.parametrize("url", ["socks5://127.0.0.1:1080", "https://proxy:3128"])
 def test_a_proxy_of_another_kind_is_refused(monkeypatch: pytest.MonkeyPatch, url: str) -> None:
     monkeypatch.setenv("HTTPS_PROXY", url)
     with pytest.raises(ArgumentValueError, match="HTTPS_PROXY"):
-        find_proxy(HOST, 443, like_requests=True)
+        find_proxy(HOST, 443, use_system_proxy=True)
     monkeypatch.delenv("HTTPS_PROXY")
     monkeypatch.setenv("ALL_PROXY", url)
-    assert find_proxy(HOST, 443, like_requests=True) is None
+    assert find_proxy(HOST, 443, use_system_proxy=True) is None
 
 
 def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,7 +18,7 @@ from harness.web_request import AMPLE, OK, SECRET, flow, get, refused, says
 def test_tls_with_an_authority_of_our_own(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server())
-    client = HttpClient(authorities=str(authority.file))
+    client = HttpClient(ca_certs=str(authority.file))
     assert drive(get(client, server.url)).status == 200
     client.close()
 
@@ -29,7 +29,7 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
     host, days = ("example.com", 1) if way == "another host" else ("127.0.0.1", -1 if way == "expired" else 1)
     server = serve(says(OK), authority.server(host, days=days))
     known = Authority(tmp_path, "another") if way == "unknown authority" else authority
-    error = refused(PlatformError, drive, get(HttpClient(authorities=str(known.file)), server.url))
+    error = refused(PlatformError, drive, get(HttpClient(ca_certs=str(known.file)), server.url))
     assert error.message.startswith(f"the certificate of 127.0.0.1:{server.port} is not trusted: ")
     assert server.requests == []
 
@@ -37,7 +37,7 @@ def test_a_certificate_that_is_not_to_be_trusted(serve, drive, tmp_path: Path, w
 def test_the_expected_server_name_can_be_overridden(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server("bao.example"))
-    client = HttpClient(authorities=str(authority.file), name="bao.example")
+    client = HttpClient(ca_certs=str(authority.file), server_hostname="bao.example")
     assert drive(get(client, server.url)).status == 200
     client.close()
 
@@ -49,10 +49,10 @@ def test_the_systems_authorities_do_not_know_ours(serve, client: HttpClient, dri
 def test_a_client_certificate(serve, drive, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = serve(says(OK), authority.server(clients=True))
-    without = HttpClient(authorities=str(authority.file))
+    without = HttpClient(ca_certs=str(authority.file))
     with pytest.raises((PlatformError, UnavailableError)):
         drive(get(without, server.url))
-    client = HttpClient(authorities=str(authority.file), certificate=authority.issue("client"))
+    client = HttpClient(ca_certs=str(authority.file), certificate=authority.issue("client"))
     assert drive(get(client, server.url)).status == 200
     client.close()
 
@@ -60,7 +60,7 @@ def test_a_client_certificate(serve, drive, tmp_path: Path) -> None:
 def test_a_missing_or_invalid_ca_file_is_rejected(client: HttpClient, tmp_path: Path) -> None:
     for file in (tmp_path / "absent.pem", Path(__file__)):
         with pytest.raises(ArgumentValueError):
-            blocking.run(flow(get(HttpClient(authorities=str(file)), "https://127.0.0.1:1")))
+            blocking.run(flow(get(HttpClient(ca_certs=str(file)), "https://127.0.0.1:1")))
 
 
 def test_plain_http_where_tls_is_due(client: HttpClient, drive) -> None:
@@ -84,7 +84,7 @@ def test_through_a_proxy_that_is_named(serve, drive, tmp_path: Path) -> None:
             _pump(connection, onwards)
 
     proxy = serve(connect)
-    client = HttpClient(authorities=str(authority.file), proxy=("127.0.0.1", proxy.port))
+    client = HttpClient(ca_certs=str(authority.file), proxy=("127.0.0.1", proxy.port))
     assert drive(get(client, server.url)).status == 200
     client.close()
     (request,) = proxy.requests

@@ -18,12 +18,20 @@ from ...model import Ref
 from ...model.home import user_home
 from ...model.operation import Verb
 from ...model.plurals import format_count
-from ...model.ref import AUDIT, PROTECTION, SCAN, SYNCS, TEAM, VAULT, is_reserved
+from ...model.ref import (
+    AUDIT_SERVICE,
+    PROTECTION_SERVICE,
+    SCAN_SERVICE,
+    SYNCS_SERVICE,
+    TEAM_KEYS_SERVICE,
+    VAULT_KEYS_SERVICE,
+    is_reserved,
+)
 from ...model.secret import is_protected
 from ...project.folder_services import list_folder_services
 from ...stores.abilities import Former, HasFormer, PreviousVersionRows
 from ...stores.full_entry import FullEntry, TransfersFullEntries
-from ...stores.provider import is_native
+from ...stores.provider import is_system_keyring
 from .lines import BackupEntry, BackupFolder, BackupItem, is_user_entry
 from .protected import find_exposing_runs, find_protected_refs, get_run_id
 from .records import RECORD_KINDS, RecordStore
@@ -34,7 +42,9 @@ if TYPE_CHECKING:
     from ...stores.store import Store, Terms
 
 # Of the program's own services, those whose entries nothing else can replace.
-_INCLUDED_RESERVED_SERVICES: Final = frozenset({VAULT, SCAN, AUDIT, SYNCS, TEAM, PROTECTION})
+_INCLUDED_RESERVED_SERVICES: Final = frozenset(
+    {VAULT_KEYS_SERVICE, SCAN_SERVICE, AUDIT_SERVICE, SYNCS_SERVICE, TEAM_KEYS_SERVICE, PROTECTION_SERVICE}
+)
 
 _BATCH_SIZE: Final = 100  # entries of a service that are in memory together
 
@@ -69,11 +79,13 @@ class BackupCollector:
         for entry in self._snapshot_entries() if isinstance(store, TransfersFullEntries) else self._read_entries(store):
             if is_reserved(entry.ref.service) and entry.ref.service not in _INCLUDED_RESERVED_SERVICES:
                 continue
-            if entry.present is None:
+            if entry.current is None:
                 self.lost.append(f"{entry.ref} cannot be read")
                 continue
-            if entry.lost:
-                self.lost.append(f"{format_count(entry.lost, 'previous version')} of {entry.ref} cannot be read")
+            if entry.unreadable_count:
+                self.lost.append(
+                    f"{format_count(entry.unreadable_count, 'previous version')} of {entry.ref} cannot be read"
+                )
             if is_user_entry(entry.ref):
                 self.entries += 1
                 # other stores may give an entry a new creation date with each value
@@ -99,7 +111,7 @@ class BackupCollector:
                 exposing = find_exposing_runs(items, find_protected_refs(self._operations))
                 entries = [entry for entry in entries if get_run_id(entry.ref.name) not in exposing]
             for entry in entries:
-                if entry.present is None:
+                if entry.current is None:
                     self.lost.append(f"one of the records of {name} cannot be read")
                 else:
                     self.runs[name] += entry.ref.name.startswith("journal/")
@@ -139,9 +151,9 @@ class BackupCollector:
 
 def _drop_unsafe_versions(entry: FullEntry) -> FullEntry:
     """Drop the key records of former passphrases, and the plaintext that an interrupted `fw protect` has left."""
-    if entry.ref.service == PROTECTION:
+    if entry.ref.service == PROTECTION_SERVICE:
         return entry._replace(former=())
-    if entry.present is not None and is_protected(entry.present.value):
+    if entry.current is not None and is_protected(entry.current.value):
         return entry._replace(former=[each for each in entry.former if is_protected(each.value)])
     return entry
 
@@ -151,7 +163,7 @@ def read_previous_versions(
 ) -> dict[str, list[Former]]:
     """Return previous versions by name, oldest first. Empty for remote backends, which keep their own history."""
     found: dict[str, list[Former]] = {}
-    if is_native(store.name) or isinstance(store, HasFormer):
+    if is_system_keyring(store.name) or isinstance(store, HasFormer):
 
         def fetch_versions(store: Store, terms: Terms) -> Flow[PreviousVersionRows]:
             return cast("HasFormer", store).former(service, names, terms)

@@ -22,7 +22,7 @@ from ...errors import (
 )
 from ...formats.age.armor import remove_armor
 from ...formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
-from ...formats.age.keys import DeviceIdentity, Identity, Recipient, Stanza
+from ...formats.age.keys import Identity, PluginUnwrapper, Recipient, Stanza
 from ...system.files.descriptor import FileErrors, read_at
 from ...system.files.private import write_all
 from ...system.files.reading import FileKind, open_user_file
@@ -59,9 +59,9 @@ def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[byt
             write_all(descriptor, encryptor.header)
             for line in lines:
                 written.update(line)
-                for chunk in encryptor.add(line):
+                for chunk in encryptor.update(line):
                     write_all(descriptor, chunk)
-            write_all(descriptor, encryptor.end())
+            write_all(descriptor, encryptor.finalize())
             flush_and_drop_cache(descriptor)
             _verify_written(descriptor, encryptor, written.digest(), path)
             return os.fstat(descriptor).st_size
@@ -73,7 +73,7 @@ def check_backup_path(path: str, *, overwrite: bool) -> None:
     """Raise the errors that `write_backup` would raise for this path, before the user is prompted."""
     folder = os.path.dirname(path) or os.curdir
     if not os.path.isdir(folder):
-        raise _FAILURES.make(NotFoundError, f"directory not found: {folder}")
+        raise _FAILURES.make_error(NotFoundError, f"directory not found: {folder}")
     if os.path.lexists(path) and not overwrite:
         raise _exists_error(path)
     check_can_write(path, _FAILURES)
@@ -92,7 +92,7 @@ def _verify_written(descriptor: int, encryptor: AgeEncryptor, digest: bytes, pat
     except CorruptError:
         is_same = False
     if not is_same or found.digest() != digest:
-        raise _FAILURES.make(
+        raise _FAILURES.make_error(
             PlatformError, f"{path}: verification failed: the data read back differs from what was written"
         )
 
@@ -132,7 +132,7 @@ class Backup:
 
 @contextmanager
 def open_backup(
-    path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity | DeviceIdentity]]
+    path: str, identities: Callable[[Sequence[Stanza]], Sequence[Identity | PluginUnwrapper]]
 ) -> Iterator[Backup]:
     """A backup, open for reading.
 

@@ -14,7 +14,7 @@ from ...model.ref import is_reserved
 from ...model.stored_format import StoredFormat
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry
-from ...stores.team.identity import IDENTITY
+from ...stores.team.identity import IDENTITY_REF
 
 FORMAT: Final = StoredFormat("the backup", 1)
 
@@ -37,7 +37,7 @@ class BackupHeader(NamedTuple):
 
 def is_user_entry(ref: Ref) -> bool:
     """Whether an entry belongs to the user (the team key does), and is not an internal record."""
-    return ref == IDENTITY or not is_reserved(ref.service)
+    return ref == IDENTITY_REF or not is_reserved(ref.service)
 
 
 class BackupEntry(NamedTuple):
@@ -87,9 +87,9 @@ def _serialize_item(item: BackupItem) -> Iterator[dict[str, Any]]:
     names |= entry.ref._asdict()
     for each in entry.former:
         yield names | _encode_dates(written=each.written) | _encode_value(each.value)
-    if entry.present is not None:
-        dates = _encode_dates(written=entry.present.written, created=entry.created, expires=entry.expires)
-        yield names | {"current": True} | dates | _encode_value(entry.present.value)
+    if entry.current is not None:
+        dates = _encode_dates(written=entry.current.written, created=entry.created, expires=entry.expires)
+        yield names | {"current": True} | dates | _encode_value(entry.current.value)
 
 
 def _encode_dates(**dates: datetime | None) -> dict[str, str]:

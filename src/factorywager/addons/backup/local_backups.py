@@ -13,9 +13,9 @@ from typing import Final
 from zlib import crc32
 
 from ...errors import StoreError, UnavailableError
-from ...model.home import default_home, records_home
+from ...model.home import default_vault_directory, records_directory
 from ...records.deletions import RECORDS_DIRECTORY
-from ...system.files.private import create_private, discard, make_directory, read_private
+from ...system.files.private import create_private, make_private_directory, read_private, try_remove
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16
@@ -40,15 +40,15 @@ def read_identity() -> bytes:
     """Return the random ID that tells this home's backups from others; see `ensure_identity`."""
     found = bytearray(_IDENTITY_BYTES)
     with suppress(StoreError):
-        read_private(records_home(RECORDS_DIRECTORY, _IDENTITY), memoryview(found))
+        read_private(records_directory(RECORDS_DIRECTORY, _IDENTITY), memoryview(found))
     return bytes(found)
 
 
 def _ensure_file(name: str, content: bytes) -> str:
     """Create a file unless it exists, and return its path."""
-    path = records_home(RECORDS_DIRECTORY, name)
+    path = records_directory(RECORDS_DIRECTORY, name)
     for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
-        make_directory(directory)
+        make_private_directory(directory)
     with suppress(FileExistsError):
         create_private(path, content)
     return path
@@ -70,7 +70,7 @@ def remove_unfinished(folder: str, store: str) -> None:
     for name in filter(ours.fullmatch, os.listdir(folder)):
         with suppress(OSError):
             if os.path.getmtime(path := os.path.join(folder, name)) < before:
-                discard(path)
+                try_remove(path)
 
 
 def list_newest_first(folder: str, store: str, newest: str) -> list[str]:
@@ -91,7 +91,7 @@ def record_spared(store: str, folder: str, name: str | None) -> None:
         StoreError, OSError: that cannot be recorded.
     """
     if name is not None or os.path.dirname(find_spared(store) or "") == folder:
-        discard(records_home(RECORDS_DIRECTORY, f"{store}.spared"))
+        try_remove(records_directory(RECORDS_DIRECTORY, f"{store}.spared"))
     if name is not None:
         _ensure_file(f"{store}.spared", os.fsencode(os.path.join(folder, name)))
 
@@ -99,7 +99,7 @@ def record_spared(store: str, folder: str, name: str | None) -> None:
 def find_spared(store: str) -> str | None:
     """The path that `record_spared` recorded, while that backup exists."""
     try:
-        with open(records_home(RECORDS_DIRECTORY, f"{store}.spared"), "rb") as file:
+        with open(records_directory(RECORDS_DIRECTORY, f"{store}.spared"), "rb") as file:
             path = os.fsdecode(file.read())
     except (OSError, UnavailableError):
         return None
@@ -114,5 +114,5 @@ def _build_name_prefix(store: str) -> str:
     from platform import node  # `status` needs only the time
 
     computer = _UNSAFE_CHARACTERS.sub("-", node()).strip("-") or "computer"
-    home_hash = crc32(os.fsencode(default_home()) + read_identity()) & 0xFFFF
+    home_hash = crc32(os.fsencode(default_vault_directory()) + read_identity()) & 0xFFFF
     return f"{computer}-{_UNSAFE_CHARACTERS.sub('-', store)}-{home_hash:04x}-"

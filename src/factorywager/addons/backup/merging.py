@@ -43,21 +43,21 @@ def merge_entry(current: FullEntry | None, backed_up: FullEntry) -> MergedEntry:
         current: as the store has it, if it does.
         backed_up: as the backup has it; its value can be read.
     """
-    assert backed_up.present is not None
+    assert backed_up.current is not None
     if current is None:
         return MergedEntry(RestoreOutcome.RESTORED, backed_up)
     created = min((date for date in (current.created, backed_up.created) if date is not None), default=None)
-    if current.present is None:
+    if current.current is None:
         former = _merge_versions(current.former, backed_up.former)
         return MergedEntry(RestoreOutcome.RESTORED, backed_up._replace(former=former, created=created))
-    age = _compare_dates(current.present.written, backed_up.present.written)
-    if current.present.value == backed_up.present.value:
+    age = _compare_dates(current.current.written, backed_up.current.written)
+    if current.current.value == backed_up.current.value:
         # the later date counts, or a backup from between the two would replace this value
-        return MergedEntry(RestoreOutcome.SAME, current._replace(present=backed_up.present) if age < 0 else None)
+        return MergedEntry(RestoreOutcome.SAME, current._replace(current=backed_up.current) if age < 0 else None)
     if age < 0:
-        former = _merge_versions([*current.former, current.present], backed_up.former)
+        former = _merge_versions([*current.former, current.current], backed_up.former)
         return MergedEntry(RestoreOutcome.REPLACED, backed_up._replace(former=former, created=created))
-    former = _merge_versions(current.former, [*backed_up.former, backed_up.present], present=current.present)
+    former = _merge_versions(current.former, [*backed_up.former, backed_up.current], present=current.current)
     changed = [*map(id, former)] != [*map(id, current.former)]
     return MergedEntry(
         RestoreOutcome.NEWER if age else RestoreOutcome.CONFLICT, current._replace(former=former) if changed else None
@@ -66,19 +66,19 @@ def merge_entry(current: FullEntry | None, backed_up: FullEntry) -> MergedEntry:
 
 def is_superseded(current: FullEntry, backed_up: FullEntry) -> bool:
     """Whether the backup has the store's value as a previous version, and the store never had the backup's value."""
-    assert current.present is not None
-    assert backed_up.present is not None
-    had = any(each.value == backed_up.present.value for each in current.former)
-    return not had and any(each.value == current.present.value for each in backed_up.former)
+    assert current.current is not None
+    assert backed_up.current is not None
+    had = any(each.value == backed_up.current.value for each in current.former)
+    return not had and any(each.value == current.current.value for each in backed_up.former)
 
 
 def merge_record(current: FullEntry | None, backed_up: FullEntry) -> FullEntry | None:
     """Like `merge_entry`, for a record, where only the latest state counts. ``None`` if unchanged."""
-    assert backed_up.present is not None
+    assert backed_up.current is not None
     if (
         current is None
-        or current.present is None
-        or _compare_dates(current.present.written, backed_up.present.written) < 0
+        or current.current is None
+        or _compare_dates(current.current.written, backed_up.current.written) < 0
     ):
         return backed_up._replace(former=())
     return None

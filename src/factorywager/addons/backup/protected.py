@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 
 
 def is_protected_entry(entry: FullEntry | None) -> bool:
-    return entry is not None and entry.present is not None and is_protected(entry.present.value)
+    return entry is not None and entry.current is not None and is_protected(entry.current.value)
 
 
 def is_reencrypted(entry: FullEntry, earlier: FullEntry) -> bool:
     """Return whether an entry looks like an earlier one after `fw protect` or `--rekey`, which keep its date."""
-    now, then = entry.present, earlier.present
+    now, then = entry.current, earlier.current
     if now is None or then is None or now.written is None or then.written is None or not is_protected(now.value):
         return False
     with suppress(CorruptError):
@@ -49,7 +49,7 @@ def encrypt_entry(entry: FullEntry, template: Secret, keys: KeyRecords) -> FullE
         public = keys.find(Envelope.parse(template).key_id).public
         return each._replace(value=encrypt_value(public, entry.ref, each.value))
 
-    return entry._replace(present=entry.present and encrypt(entry.present), former=[*map(encrypt, entry.former)])
+    return entry._replace(current=entry.current and encrypt(entry.current), former=[*map(encrypt, entry.former)])
 
 
 def find_exposing_runs(items: Iterable[BackupItem], protected: Collection[Ref]) -> set[str]:
@@ -57,7 +57,7 @@ def find_exposing_runs(items: Iterable[BackupItem], protected: Collection[Ref]) 
     values: list[bytes] = []
     runs: dict[tuple[str, str], dict[str, bytes]] = {}
     for item in items:
-        if not isinstance(item, BackupEntry) or (present := item.whole.present) is None:
+        if not isinstance(item, BackupEntry) or (present := item.whole.current) is None:
             continue
         if item.room in ("migrations", "rotations", "syncs", "integrations"):
             name = item.whole.ref.name

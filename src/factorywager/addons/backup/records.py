@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from ...flow import Flow
 from ...model import Ref
-from ...model.ref import MIGRATIONS
+from ...model.ref import MIGRATIONS_SERVICE
 from ...operations.leaks import RECORD_KIND as LEAKS
-from ...operations.leaks import REVOKED
+from ...operations.leaks import REVOKED_SERVICE
 from ...records import journal as journal_format
 from ...records.reader import lock_records
 from ...records.vaults import KeyStore, find_record_directory, open_record_vault
@@ -27,9 +27,9 @@ RECORD_KINDS: Final = ("migrations", "rotations", "syncs", "leases", "integratio
 
 # What `sync` remembers of its remotes is left out: without it, two values that differ are a conflict, and with it an
 # older one might replace a newer one.
-_SERVICES: Final = frozenset({journal_format.SERVICE, MIGRATIONS, LEAKS, REVOKED})
+_SERVICES: Final = frozenset({journal_format.JOURNAL_SERVICE, MIGRATIONS_SERVICE, LEAKS, REVOKED_SERVICE})
 
-_FINGERPRINT_KEYS: Final = frozenset({journal_format.KEY.name, "key"})  # of fingerprints
+_FINGERPRINT_KEYS: Final = frozenset({journal_format.FINGERPRINT_KEY_REF.name, "key"})  # of fingerprints
 
 
 class RecordStore:
@@ -113,19 +113,23 @@ class RecordStore:
         """
         terms = self._operations.terms()
         reconciled = []
-        current_key = yield from vault.get(journal_format.KEY, terms)
-        has_revoked = (yield from vault.get(Ref(REVOKED, "key"), terms)) is not None
+        current_key = yield from vault.get(journal_format.FINGERPRINT_KEY_REF, terms)
+        has_revoked = (yield from vault.get(Ref(REVOKED_SERVICE, "key"), terms)) is not None
         for each in records:
-            assert each.present is not None
-            if each.ref.service == REVOKED and has_revoked:
+            assert each.current is not None
+            if each.ref.service == REVOKED_SERVICE and has_revoked:
                 continue
-            key = each.present.value
-            is_previous_key = each.ref.service == journal_format.SERVICE and each.ref.name.startswith(
-                journal_format.PREVIOUS_KEY.name
+            key = each.current.value
+            is_previous_key = each.ref.service == journal_format.JOURNAL_SERVICE and each.ref.name.startswith(
+                journal_format.PREVIOUS_FINGERPRINT_KEY_REF.name
             )
-            if is_previous_key or (each.ref == journal_format.KEY and current_key is not None and current_key != key):
+            if is_previous_key or (
+                each.ref == journal_format.FINGERPRINT_KEY_REF and current_key is not None and current_key != key
+            ):
                 with key.bytes as view:  # one name for each key, every time
-                    name = f"{journal_format.PREVIOUS_KEY.name}/{blake2b(view, digest_size=8).hexdigest()}"
-                each = each._replace(ref=Ref(journal_format.SERVICE, name))  # noqa: PLW2901
+                    name = (
+                        f"{journal_format.PREVIOUS_FINGERPRINT_KEY_REF.name}/{blake2b(view, digest_size=8).hexdigest()}"
+                    )
+                each = each._replace(ref=Ref(journal_format.JOURNAL_SERVICE, name))  # noqa: PLW2901
             reconciled.append(each)
         return reconciled

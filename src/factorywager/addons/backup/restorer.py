@@ -17,16 +17,16 @@ from ...middleware.audit.switching import get_log_directory as audit_directory
 from ...middleware.protection.keys import KeyRecords, read_records
 from ...middleware.verbs.protecting import can_protect
 from ...model import Ref, Secret
-from ...model.home import default_home, user_home
+from ...model.home import default_vault_directory, user_home
 from ...model.operation import Verb
-from ...model.ref import AUDIT, PROTECTION, VAULT
+from ...model.ref import AUDIT_SERVICE, PROTECTION_SERVICE, VAULT_KEYS_SERVICE
 from ...model.secret import is_protected
 from ...operations.checked import overwrite, overwrite_many
 from ...project.folder_services import find_folder_service, plan_service_record
 from ...records import journal as journal_format
 from ...stores.abilities import Former, KeepsVersions, RevisesMany
 from ...stores.full_entry import FullEntry, TransfersFullEntries
-from ...stores.provider import is_native
+from ...stores.provider import is_system_keyring
 from ...stores.store import Options
 from ...stores.vault.home import VaultDirectory
 from .collector import read_previous_versions
@@ -97,16 +97,16 @@ class BackupRestorer:
         for item in backup.read_items():
             if isinstance(item, BackupEntry):
                 _check_record_format(item)
-                if item.whole.ref.service == VAULT:
+                if item.whole.ref.service == VAULT_KEYS_SERVICE:
                     keys.append(item.whole)
-                elif item.whole.ref.service == PROTECTION:
+                elif item.whole.ref.service == PROTECTION_SERVICE:
                     protection_keys.append(item.whole)
         store = run(self._operations.serving(self._operations.terms()))
-        self.keeps_history = is_native(store.name) or isinstance(store, KeepsVersions)
+        self.keeps_history = is_system_keyring(store.name) or isinstance(store, KeepsVersions)
         self._store_sets_dates = not isinstance(store, TransfersFullEntries)
         needed = _list_needed_vault_keys()
         # first the keys that open the records on this computer
-        self._merge(store, VAULT, [each for each in keys if each.ref.name in needed])
+        self._merge(store, VAULT_KEYS_SERVICE, [each for each in keys if each.ref.name in needed])
         if can_protect(store.name):
             self._prepare_protection(store, backup, protection_keys)
         try:
@@ -118,7 +118,9 @@ class BackupRestorer:
                         self._restore_folders(batch)
                     elif record_kind:
                         self._restore_records(record_kind, batch)
-                    elif service not in (VAULT, PROTECTION) and (service != AUDIT or os.path.isdir(audit_directory())):
+                    elif service not in (VAULT_KEYS_SERVICE, PROTECTION_SERVICE) and (
+                        service != AUDIT_SERVICE or os.path.isdir(audit_directory())
+                    ):
                         self._merge(store, service, [each.whole for each in batch if isinstance(each, BackupEntry)])
         finally:
             for each in self._record_stores.values():
@@ -131,12 +133,12 @@ class BackupRestorer:
             self.skipped_runs = find_exposing_runs(backup.read_items(), protected)
         # a key that `fw protect --rekey` has replaced must not come back with its old passphrase
         replaced = {f"key-{key_id}" for record in local_keys.active for key_id in record.retired}
-        self._merge(store, PROTECTION, [each for each in keys if each.ref.name not in replaced])
+        self._merge(store, PROTECTION_SERVICE, [each for each in keys if each.ref.name not in replaced])
         self._keys = self._read_keys() if keys else local_keys
         self.has_other_key = len(self._keys.active) > len(local_keys.active) > 0
 
     def _read_keys(self) -> KeyRecords:
-        return run(self._operations.administer(Verb.GET_MANY, read_records, PROTECTION))
+        return run(self._operations.administer(Verb.GET_MANY, read_records, PROTECTION_SERVICE))
 
     # --- entries ------------------------------------------------------------------------------
 
@@ -186,10 +188,10 @@ class BackupRestorer:
             and not is_protected_entry(current)
             and is_reencrypted(backed_up, current)
         ):
-            assert current.present is not None
-            assert current.present.written is not None
-            older = current.present._replace(written=current.present.written - timedelta(seconds=1))
-            outcome, merged = merge_entry(current._replace(present=older), backed_up)
+            assert current.current is not None
+            assert current.current.written is not None
+            older = current.current._replace(written=current.current.written - timedelta(seconds=1))
+            outcome, merged = merge_entry(current._replace(current=older), backed_up)
         if outcome is RestoreOutcome.REPLACED and not self.keeps_history:
             outcome, merged = RestoreOutcome.CONFLICT, None  # the value here would be lost
         if (
@@ -209,14 +211,14 @@ class BackupRestorer:
             outcome = RestoreOutcome.NEWER
         if is_user_entry(backed_up.ref):
             self.outcomes[backed_up.ref] = outcome
-        if merged is not None and backed_up.ref.service == PROTECTION:
+        if merged is not None and backed_up.ref.service == PROTECTION_SERVICE:
             return merged._replace(former=())  # a former passphrase would open those
         template = current if is_protected_entry(current) else merged
-        if merged is None or template is None or template.present is None or not is_protected_entry(template):
+        if merged is None or template is None or template.current is None or not is_protected_entry(template):
             return merged
-        if current is not None and template is merged and current.present is not None:
+        if current is not None and template is merged and current.current is not None:
             self.newly_protected.append(backed_up.ref)
-        return merged if self._is_dry_run else encrypt_entry(merged, template.present.value, self._keys)
+        return merged if self._is_dry_run else encrypt_entry(merged, template.current.value, self._keys)
 
     def _merge_each(self, store: Store, service: str, entries: Sequence[FullEntry]) -> None:
         """Merge entries one by one, for stores without transactions. A failure does not stop the others."""
@@ -251,9 +253,9 @@ class BackupRestorer:
         """Like `_put`, with one write for each expiry date, for a store that keeps no previous versions."""
         by_expiry: dict[datetime | None, dict[str, Secret]] = {}
         for current, merged in changes:
-            assert merged.present is not None
-            if current is None or current.present is None or current.present.value != merged.present.value:
-                by_expiry.setdefault(merged.expires, {})[merged.ref.name] = merged.present.value
+            assert merged.current is not None
+            if current is None or current.current is None or current.current.value != merged.current.value:
+                by_expiry.setdefault(merged.expires, {})[merged.ref.name] = merged.current.value
         for expires, values in by_expiry.items():
             if self._is_dry_run:
                 copies = {name: Secret(value.bytes) for name, value in values.items()}
@@ -262,17 +264,17 @@ class BackupRestorer:
                 run(overwrite_many(self._operations, service, values, Options(expires)))
 
     def _put(self, store: Store, current: FullEntry | None, merged: FullEntry) -> None:
-        assert merged.present is not None
-        operations, ref, value = self._operations, merged.ref, merged.present.value
-        keeps_expiry = is_native(store.name) or getattr(store, "keeps_expiry", False)
+        assert merged.current is not None
+        operations, ref, value = self._operations, merged.ref, merged.current.value
+        keeps_expiry = is_system_keyring(store.name) or getattr(store, "keeps_expiry", False)
         options = Options(expires=merged.expires if keeps_expiry else None)
-        if current is None or current.present is None or current.present.value != value:
+        if current is None or current.current is None or current.current.value != value:
             if self._is_dry_run:
                 run(operations.set(ref, Secret(value.bytes), options))
             else:
                 run(overwrite(operations, ref, value, options))
         if (
-            is_native(store.name)
+            is_system_keyring(store.name)
             and not self._is_dry_run
             and (merged.former or (current is not None and current.former))
         ):
@@ -281,9 +283,15 @@ class BackupRestorer:
                 return cast("HistoryStore", store).arrange(ref, merged.former, terms)
 
             run(operations.administer(Verb.SET, arrange, *ref))
-        written = merged.present.written
-        is_new = current is None or merged.present is not current.present
-        if is_native(store.name) and not self._is_dry_run and is_new and written is not None and is_user_entry(ref):
+        written = merged.current.written
+        is_new = current is None or merged.current is not current.current
+        if (
+            is_system_keyring(store.name)
+            and not self._is_dry_run
+            and is_new
+            and written is not None
+            and is_user_entry(ref)
+        ):
 
             def backdate(store: Store, terms: Terms) -> Flow[None]:
                 return cast("HistoryStore", store).backdate(ref, written, terms)
@@ -325,11 +333,11 @@ def _drop_future_dates(entry: FullEntry, now: datetime) -> FullEntry:
     def unless_future(date: datetime | None) -> datetime | None:
         return None if date is None or date > now else date
 
-    if entry.present is None or unless_future(entry.present.written) == entry.present.written:
+    if entry.current is None or unless_future(entry.current.written) == entry.current.written:
         return entry
     former = [each._replace(written=each.written and min(each.written, now)) for each in entry.former]
     return entry._replace(
-        present=entry.present._replace(written=None), former=tuple(former), created=unless_future(entry.created)
+        current=entry.current._replace(written=None), former=tuple(former), created=unless_future(entry.created)
     )
 
 
@@ -344,7 +352,7 @@ def _split_into_batches(items: Iterator[BackupItem], max_entries: int | None) ->
     for item in items:
         batch.append(item)
         if isinstance(item, BackupEntry):
-            size += sum(len(each.value) for each in (*item.whole.former, item.whole.present) if each is not None)
+            size += sum(len(each.value) for each in (*item.whole.former, item.whole.current) if each is not None)
         if len(batch) == max_entries or size > _MAX_BATCH_BYTES:
             yield batch
             batch, size = [], 0
@@ -356,22 +364,22 @@ def _check_record_format(item: BackupEntry) -> None:
     """Raises:
     UnavailableError: a later version recorded these runs.
     """
-    if item.room and item.whole.ref == Ref(journal_format.SERVICE, "format") and item.whole.present is not None:
-        journal_format.FORMAT.check_version_record(item.whole.present.value)
+    if item.room and item.whole.ref == Ref(journal_format.JOURNAL_SERVICE, "format") and item.whole.current is not None:
+        journal_format.FORMAT.check_version_record(item.whole.current.value)
 
 
 def _list_needed_vault_keys() -> set[str]:
     """The names of the keys that open a vault on this computer: the main one, or records."""
-    home = default_home()
+    home = default_vault_directory()
     folders = [f"{home}{os.sep}{name}" for name in os.listdir(home)] if os.path.isdir(home) else []
     found = [f"{folder}{os.sep}{name}" for folder in folders if os.path.isdir(folder) for name in os.listdir(folder)]
     names = set()
     for directory in (home, *found):
         if os.path.exists(f"{directory}{os.sep}vault.header"):
             with suppress(StoreError):
-                in_force = VaultDirectory(directory).read()
+                in_force = VaultDirectory(directory).read_header()
                 if in_force is not None:
-                    names.add(in_force.header.entry)
+                    names.add(in_force.header.key_entry_name)
     return names
 
 

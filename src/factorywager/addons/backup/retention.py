@@ -13,10 +13,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import StoreError
-from ...model.home import records_home
+from ...model.home import records_directory
 from ...model.stored_format import StoredFormat
 from ...records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
-from ...system.files.private import discard, make_directory, remove
+from ...system.files.private import make_private_directory, remove, try_remove
 from ...system.files.writing import create_atomically
 from . import local_backups
 
@@ -53,7 +53,7 @@ def write_index(name: str, hashes: Iterable[str]) -> None:
     """Record the entries of a backup.  If that fails, `prune` falls back on its size."""
     with suppress(StoreError, OSError):
         path = _locate_index(name)
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
         create_atomically(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
 
 
@@ -83,8 +83,8 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
             if not is_needed:
                 remove(path)
                 with suppress(StoreError, OSError):
-                    discard(_locate_index(name))
-                    discard(_locate_mark(name))
+                    try_remove(_locate_index(name))
+                    try_remove(_locate_mark(name))
                 removed.append(name)
                 continue
             spared.append(name)
@@ -126,4 +126,4 @@ def _locate_mark(name: str) -> str:
 
 
 def _locate_index(name: str) -> str:
-    return os.path.join(records_home(RECORDS_DIRECTORY, "indexes"), f"{name}.index")
+    return os.path.join(records_directory(RECORDS_DIRECTORY, "indexes"), f"{name}.index")

@@ -47,7 +47,7 @@ def find_timer_warnings(now: datetime) -> Flow[list[str]]:
 
 
 def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
-    store = next((word.removeprefix("--store=") for word in timer.words if word.startswith("--store=")), None)
+    store = next((word.removeprefix("--store=") for word in timer.argv if word.startswith("--store=")), None)
     if store is None:  # the user's own command
         return []
     last = find_last_backup(_name_record(timer.directory, store)) or find_last_backup(
@@ -74,5 +74,5 @@ def _name_record(folder: str, store: str) -> str:
 def _format_reinstall(timer: InstalledTimer) -> str:
     """The command keeps the timer's keys, so the printed recovery sheet stays valid."""
     settings = [f"{name}={shlex.quote(text)}" for name, text in timer.environment.items()]
-    options = [word for word in timer.words if word.startswith(("--store=", "--to=", "--keep="))]
+    options = [word for word in timer.argv if word.startswith(("--store=", "--to=", "--keep="))]
     return " ".join([*settings, shlex.join(["fw", "store", "backup", timer.directory, *options, "--install-timer"])])

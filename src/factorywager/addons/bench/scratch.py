@@ -7,7 +7,7 @@ from typing import Final
 
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.ref import BENCH, make_temporary_service
+from ...model.ref import BENCH_SERVICE, make_temporary_service
 from ...operations import Operations
 
 WRITE_ENTRY: Final = "written"  # the entry that is overwritten; the others are only read
@@ -33,7 +33,7 @@ class ScratchService:
 
     def __init__(self, operations: Operations, size: int, service: str | None = None) -> None:
         self._operations = operations
-        self.service = service or make_temporary_service(BENCH)
+        self.service = service or make_temporary_service(BENCH_SERVICE)
         self.names: Sequence[str] = make_entry_names(size)
 
     def fill(self) -> Flow[None]:

@@ -13,7 +13,7 @@ from ...model.settings import BROKER_ENV, has_broker_address
 from ...model.suggestions import suggest_name
 from ...project.location import get_current_directory
 from ...project.outcome import ValueOutcome, ValueStatus
-from ...running.declared import DeclaredValues, match_declared, resolve_declared
+from ...running.declared import DeclaredValues, match_declared_case, resolve_declared
 from ...running.environment import encode_name, looks_secret
 from ...running.inherited_secrets import replace_copies
 from ...running.run_notes import is_started_at_terminal, warn_once
@@ -80,7 +80,7 @@ class BrokeredRun:
         if self._project is None:
             return frozenset(self._options.give)
         manifest = self._project.manifest
-        return frozenset([*match_declared(self._options.give, manifest), *manifest.agents.get("give", ())])
+        return frozenset([*match_declared_case(self._options.give, manifest), *manifest.agents.get("give", ())])
 
     def select_variables(self, project: Project, names: Sequence[str]) -> list[str]:
         """Return the declared variables whose values must be read, for requests or for the command itself.
@@ -107,7 +107,7 @@ class BrokeredRun:
                 words = (*project.manifest.commands[words[0][1:]]["run"], *words[1:])
             for text in self._sandbox.plan_mounts(project, words):
                 warn_once(self._session.output, text)
-        kept = [name for name in names if not declarations[name].reaches("run")]
+        kept = [name for name in names if not declarations[name].allows_delivery("run")]
         if conflicting := [name for name in kept if name in self.revealed_names]:
             raise ArgumentValueError(
                 f'cannot pass the real value of {conflicting[0]}: it is declared with `deliver = "broker"`',
@@ -134,7 +134,9 @@ class BrokeredRun:
             resolver, names, ask=ask, imported=imported, shown=self._substitute_placeholder
         )
         hidden = {*map(encode_name, self._placeholders)}
-        return found._replace(secret={name: value for name, value in found.secret.items() if name not in hidden})
+        return found._replace(
+            secret_values={name: value for name, value in found.secret_values.items() if name not in hidden}
+        )
 
     def _substitute_placeholder(self, outcome: ValueOutcome) -> ValueOutcome:
         """An outcome with the placeholder in the value's place."""
@@ -219,15 +221,20 @@ class BrokeredRun:
             self._report(program, _decode_names(left), _decode_names(inherited), warnings)
         current_values = {*environment.values()}
         secret = {
-            name: value for name, value in prepared.secret.items() if name in environment or value in current_values
+            name: value
+            for name, value in prepared.secret_values.items()
+            if name in environment or value in current_values
         }
         self._add_recovery(environment, prepared, parent)
-        return prepared._replace(environment=environment, secret=secret)
+        return prepared._replace(environment=environment, secret_values=secret)
 
     def _replace_copies(self, prepared: ChildEnvironment, parent: Mapping[bytes, bytes]) -> ChildEnvironment:
         """Put placeholders into the caller's other variables that contain a real value."""
         assert self._project is not None
-        kept = {*map(encode_name, [*self.revealed_names, *self._project.manifest.declarations]), *prepared.secret}
+        kept = {
+            *map(encode_name, [*self.revealed_names, *self._project.manifest.declarations]),
+            *prepared.secret_values,
+        }
         passed_on = {
             name: parent[name] for name in parent.keys() - kept if prepared.environment.get(name) == parent[name]
         }
@@ -247,7 +254,9 @@ class BrokeredRun:
         assert self._project is not None
         declared = self._project.manifest.declarations
         marks = [placeholder.encode() for placeholder in self._placeholders.values()]
-        settings = {encode_name(name) for name, each in declared.items() if not each.secret} - prepared.secret.keys()
+        settings = {
+            encode_name(name) for name, each in declared.items() if not each.secret
+        } - prepared.secret_values.keys()
         public = {
             name: value
             for name, value in environment.items()
@@ -329,7 +338,7 @@ class BrokeredRun:
                 f"real {value}"
             )
         for text in notes:
-            if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark=True):
+            if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
                 output.note(text)
         if inherited:
             hidden, it = " ".join(f"--except {name}" for name in inherited), "it" if len(inherited) == 1 else "them"
@@ -337,7 +346,7 @@ class BrokeredRun:
             warnings = [text, *warnings]
         for text in warnings:
             warn_once(output, text)
-        if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark=True):
+        if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark_seen=True):
             remedy = "; use `fw agent run --sandbox` to prevent that" if sys.platform == "linux" else ""
             output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")
 

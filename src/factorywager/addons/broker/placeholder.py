@@ -12,7 +12,7 @@ from secrets import choice, token_hex
 from string import ascii_letters, digits, punctuation
 from typing import Final
 
-from ...detection.tokens import GENERAL, TOKENS, identify_token
+from ...detection.tokens import GENERIC_TOKENS, TOKENS, identify_token
 from ...project.kinds.encoded import parse_issuer
 from .shapes import imitate_key, imitate_structure
 
@@ -42,14 +42,14 @@ def make_placeholder(
         return imitation
     for sample in filter(None, (example, value)):
         token = identify_token(sample)
-        if token is not None and token not in GENERAL and re.fullmatch(token.pattern, sample):
+        if token is not None and token not in GENERIC_TOKENS and re.fullmatch(token.pattern, sample):
             return _imitate_token(token.pattern, sample)
     if imitation := imitate_key(shown):
         return imitation
     if example and _EXAMPLE.fullmatch(example):
         return example[:-_RANDOM_LENGTH] + token_hex(_RANDOM_LENGTH // 2)
     for token in TOKENS:
-        if token not in GENERAL and parse_issuer(token.name) == issuer:
+        if token not in GENERIC_TOKENS and parse_issuer(token.name) == issuer:
             return _imitate_token(token.pattern, "")
     return _pad_to_length(f"fw_{re.sub('[^a-z0-9]+', '_', name.lower())}_{token_hex(20)}", value or "")
 

@@ -64,7 +64,7 @@ class BrokerProcess:
         self, environment: Mapping[str, str], *, debug: bool = False, listener: socket.socket | None = None
     ) -> None:
         self._companion = CompanionProcess(
-            Command(python_argv("-c", BOOTSTRAP_CODE, IMPORT_PATH), environment), shown=debug
+            Command(python_argv("-c", BOOTSTRAP_CODE, IMPORT_PATH), environment), inherit_stderr=debug
         )
         watched, self._held = os.pipe()
         self._companion.socket.settimeout(_START_TIMEOUT)

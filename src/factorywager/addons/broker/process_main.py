@@ -30,7 +30,7 @@ def main(places: Mapping[str, int] | None = None) -> None:
         places: see `BrokerSession`.
     """
     disable_core_dumps()
-    fork_child(lambda: _run_broker(places), bound=False)
+    fork_child(lambda: _run_broker(places), dies_with_parent=False)
     os._exit(0)
 
 

@@ -44,7 +44,7 @@ class ProjectReader:
         self._settings = Settings.current(**handover["flags"])
         seconds = self._settings.offline
         self.operations = Operations(
-            PROVIDERS.choice(self._settings),
+            PROVIDERS.select_store(self._settings),
             timeout=handover["timeout"],
             offline=None if seconds is None else make_offline_middleware(seconds, is_enabled=True),
             caller=Caller("factorywager", "run", self._settings.reason, handover["purpose"]),

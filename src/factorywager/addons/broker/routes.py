@@ -15,7 +15,7 @@ import h11
 
 from ...errors import FactoryWagerError
 from ...system.http_network import Proxy, is_localhost, load_trusted_cas, matches_no_proxy, parse_proxy_url
-from ...system.sockets import TLS_ENDED, describe_tls_error
+from ...system.sockets import TLS_EOF_ERRORS, describe_tls_error
 from .hosts import BlockedHostRejection, HostPolicy
 from .rejection import Rejection
 from .streams import Stream
@@ -200,7 +200,7 @@ def _describe_error(error: OSError, host: str) -> str:
     """Why a server cannot be reached, as a clause."""
     if isinstance(error, TimeoutError):
         return f"timed out after {_CONNECT_TIMEOUT} seconds waiting for {host}"
-    if isinstance(error, (ConnectionResetError, *TLS_ENDED)):
+    if isinstance(error, (ConnectionResetError, *TLS_EOF_ERRORS)):
         return f"{host} closed the connection"
     if isinstance(error, ssl.SSLError):
         return describe_tls_error(error, host)

@@ -20,8 +20,8 @@ from ...model.home import state_directory
 from ...model.named_tuple import NamedTuple
 from ...project.manifest.requests import AllowedRequest, parse_request_rule
 from ...system.files.lock import FileLock
-from ...system.files.private import make_directory
-from ...system.files.reading import read_owned
+from ...system.files.private import make_private_directory
+from ...system.files.reading import read_trusted_file
 from ...system.files.writing import append, write_atomically
 
 # The last two are for a host, and have no variable.  "untrusted": a client rejected the broker's certificate.
@@ -83,7 +83,7 @@ class RuleUsageLog:
             request = request.partition("/")[0]
         use = RuleUse(name, request[:_MAX_REQUEST_LENGTH], outcome, times, int(time.time()))
         with suppress(FactoryWagerError):
-            make_directory(os.path.dirname(self._path))
+            make_private_directory(os.path.dirname(self._path))
             with closing(FileLock(f"{self._path}.lock")) as lock:
                 end = time.monotonic() + _LOCK_TIMEOUT
                 while not (has_lock := lock.try_acquire()) and time.monotonic() < end:
@@ -92,7 +92,7 @@ class RuleUsageLog:
                     self._add(self._path, use)
 
     def _add(self, path: str, use: RuleUse) -> None:
-        raw = read_owned(path, 2 * _MAX_LOG_BYTES) or b""
+        raw = read_trusted_file(path, 2 * _MAX_LOG_BYTES) or b""
         line = (b"" if raw[-1:] in (b"", b"\n") else b"\n") + _encode_use(use)  # behind a line that was cut off
         if raw and len(raw) + len(line) <= _MAX_LOG_BYTES:
             append(path, line)
@@ -112,7 +112,7 @@ class RuleUsageLog:
         Raises:
             AccessDeniedError, PlatformError: the file cannot be read.
         """
-        return _merge_uses(_parse_uses((self._path and read_owned(self._path, 2 * _MAX_LOG_BYTES)) or b""))
+        return _merge_uses(_parse_uses((self._path and read_trusted_file(self._path, 2 * _MAX_LOG_BYTES)) or b""))
 
 
 def find_matching_rule(outcome: RequestOutcome, request: str, rules: Sequence[AllowedRequest]) -> AllowedRequest | None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ...middleware.audit.format.record import draft_record
 from ...model import Ref
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 from ...model.plurals import format_count
 
 if TYPE_CHECKING:
@@ -46,17 +46,17 @@ class UseRecorder:
         drafts = []
         for (entry, server), count in counts.items():
             requests = f"{server}, {format_count(count, 'request')}"
-            members = {"who": log.who, "store": self._store, "end": "ok", "by": "run"}
+            members = {"who": log.writer_id, "store": self._store, "end": "ok", "by": "run"}
             details = {"service": entry.service, "names": [entry.name], "for": self._purpose, "reason": requests}
             drafts.append(draft_record("use", members, details))
-        if not log.write_soon(drafts):
+        if not log.try_write_with_retries(drafts):
             for _ in drafts:
                 log.count_missed()
 
 
 def _open_audit_log() -> AuditLog | None:
     """The user's log, if there is one; a program that runs already notices when it is turned on."""
-    directory = f"{default_home()}{os.sep}audit"
+    directory = f"{default_vault_directory()}{os.sep}audit"
     if not os.path.exists(f"{directory}{os.sep}state"):
         return None
     from ...middleware.audit.recorder import get_active_log

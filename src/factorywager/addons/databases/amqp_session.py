@@ -35,7 +35,7 @@ class AmqpSession(ServerSession):
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
         if policy.mode != TlsMode.DISABLE:
-            self._stream.encrypt(policy)
+            self._stream.start_tls(policy)
         self._stream.send(_HEADER)
         self._expect(_START)
         self._stream.send(_encode_frame(_START_OK, _build_start_ok(login)))
@@ -44,15 +44,15 @@ class AmqpSession(ServerSession):
     def _expect(self, method: tuple[int, int]) -> None:
         found, rest = self._frame()
         if found == _CLOSE and struct.unpack_from(">H", rest)[0] == _REFUSED:
-            raise AuthenticationError(f"{self._stream.place} rejected the credentials")
+            raise AuthenticationError(f"{self._stream.address} rejected the credentials")
         if found != method:
-            raise PlatformError(f"{self._stream.place} sent an unexpected response during authentication")
+            raise PlatformError(f"{self._stream.address} sent an unexpected response during authentication")
 
     def _frame(self) -> tuple[tuple[int, int], bytes]:
         """The method of the next frame, and its arguments."""
         kind, _, size = struct.unpack(">BHL", self._stream.read(7))
         if kind not in (1, 8) or size > _MAX_FRAME_SIZE:
-            raise PlatformError(f"{self._stream.place} does not appear to be an AMQP 0-9-1 server")
+            raise PlatformError(f"{self._stream.address} does not appear to be an AMQP 0-9-1 server")
         payload = self._stream.read(size + 1)[:-1]
         return struct.unpack_from(">HH", payload.ljust(4, b"\x00")), payload[4:]
 

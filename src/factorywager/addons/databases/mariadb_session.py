@@ -34,7 +34,7 @@ class MariaDbSession(ServerSession):
             return
         except UnverifiedServerError:
             encrypted = self._stream.tls is not None
-        policy = policy.require_verification(self._stream.place, encrypted=encrypted)
+        policy = policy.require_verification(self._stream.address, encrypted=encrypted)
         super().__init__(host, port, deadline, partial(self._log_in, login, policy))
 
     def query(self, text: str) -> list[list[str | None]]:
@@ -59,9 +59,9 @@ class MariaDbSession(ServerSession):
         encrypted = greeting.speaks_tls and policy.mode != TlsMode.DISABLE
         if encrypted:
             self._send(wire.encode_tls_request())
-            self._stream.encrypt(policy)
+            self._stream.start_tls(policy)
         else:
-            policy.check_unencrypted(self._stream.place)
+            policy.check_unencrypted(self._stream.address)
         proof = native_answer(login.password, greeting.challenge)
         self._send(wire.encode_login(login.user or "", proof, encrypted=encrypted))
         plugin: AuthPlugin | None = None
@@ -75,7 +75,7 @@ class MariaDbSession(ServerSession):
             elif plugin is not None:
                 request = request._replace(more=body.removeprefix(wire.MORE_DATA))
             if plugin is None or body[0] == wire.ANOTHER_FACTOR:
-                raise PlatformError(f"{self._stream.place} requires an authentication method other than a password")
+                raise PlatformError(f"{self._stream.address} requires an authentication method other than a password")
             reply = plugin.answer(login.password, request)
             if reply is not None:
                 self._send(reply)
@@ -89,11 +89,11 @@ class MariaDbSession(ServerSession):
         self._number = (head[3] + 1) % 256
         body = self._stream.read(int.from_bytes(head[:3], "little"))
         if not body:
-            raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a MariaDB or MySQL server")
+            raise UnavailableError.for_now(f"{self._stream.address} does not appear to be a MariaDB or MySQL server")
         if body[0] != wire.ERROR:
             return body
         number, reason = wire.parse_error(body)
-        message = f"{self._stream.place}: {reason}"
+        message = f"{self._stream.address}: {reason}"
         if number in _DENIED:
             raise AuthenticationError(message, native=number)
         if number in _TRANSIENT_ERRORS:

@@ -45,11 +45,11 @@ class RedisSession(ServerSession):
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
         if policy.mode != TlsMode.DISABLE:
-            self._stream.encrypt(policy)
+            self._stream.start_tls(policy)
         self.command("AUTH", login.user or "default", login.password)
 
     def _reply(self) -> RedisReply:
-        line = self._stream.line(_MAX_LINE_LENGTH)
+        line = self._stream.read_line(_MAX_LINE_LENGTH)
         kind, rest = line[:1], line[1:]
         if kind == b"+":
             return rest
@@ -60,7 +60,7 @@ class RedisSession(ServerSession):
         except ValueError:
             number = _MAX_REPLY_SIZE + 1
         if number > _MAX_REPLY_SIZE or kind not in (b":", b"$", b"*"):
-            raise PlatformError(f"{self._stream.place} does not appear to be a Redis server")
+            raise PlatformError(f"{self._stream.address} does not appear to be a Redis server")
         if kind == b":":
             return number
         if number < 0:
@@ -71,7 +71,7 @@ class RedisSession(ServerSession):
 
     def _refused(self, message: str) -> AuthenticationError | UnavailableError | PlatformError:
         if message.startswith(_REFUSED):
-            return AuthenticationError(f"{self._stream.place}: {message}")
+            return AuthenticationError(f"{self._stream.address}: {message}")
         if message.startswith(_TRANSIENT_ERRORS):
-            return UnavailableError.for_now(f"{self._stream.place}: {message}")
-        return PlatformError(f"{self._stream.place}: {message}", native=message)
+            return UnavailableError.for_now(f"{self._stream.address}: {message}")
+        return PlatformError(f"{self._stream.address}: {message}", native=message)

@@ -14,18 +14,18 @@ from ...detection.login import strip_login
 from ...errors import FactoryWagerError, FallbackWarning, PlatformError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 from ...model.locked import LockedBuffer
 from ...model.operation import Verb
-from ...model.ref import DOCTOR
-from ...model.settings import FORWARDED, PREFIX, SETTINGS, Origin, Settings, describe_origin
+from ...model.ref import DOCTOR_SERVICE
+from ...model.settings import FORWARDED_STORE, PREFIX, SETTINGS, Origin, Settings, describe_origin
 from ...model.shell import chain_commands, quote_argument
 from ...model.suggestions import suggest_name
 from ...operations import Operations
 from ...stores.abilities import Diagnoses, Diagnosis
-from ...stores.default_store import VAULT, format_default_command, is_remembered
+from ...stores.default_store import VAULT, format_default_command, is_default_remembered
 from ...stores.host_environment import detect_host_environments
-from ...stores.provider import AUTO, is_native, is_supported
+from ...stores.provider import AUTO, is_supported, is_system_keyring
 from ...stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
 from ...stores.store import Store, Terms
 from .powershell import check_powershell
@@ -80,7 +80,7 @@ def examine(
     if operations.caller.rehearsing:
         summary = "would accept a test secret"
     name = operations.name
-    if name == FORWARDED:
+    if name == FORWARDED_STORE:
         summary = "connected; forwarded secrets are read-only"
     sections[ROUND_TRIP] = [
         Diagnosis("ok", name, summary) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
@@ -118,7 +118,7 @@ def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> 
 
     terms = operations.terms()
     try:
-        copy = offline.copy((yield from operations.serving(terms)), terms)
+        copy = offline.get_cache((yield from operations.serving(terms)), terms)
         if copy is None:
             return [Diagnosis("ok", "copy", f"not used, because the {operations.name} store has no server address")]
         entries, latest = yield from copy.read_stats(terms)
@@ -148,7 +148,7 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         migrations.close()
     found: list[Diagnosis] = []
     for journal in journals:
-        if not journal.unfinished:
+        if not journal.is_unfinished:
             continue
         files = ", ".join(file.path or file.title for file in journal.items)
         left = list_remaining_drafts(journal)
@@ -219,7 +219,7 @@ def _check_providers(registry: Registry) -> list[Diagnosis]:
         Diagnosis("ok", name, f"{each.summary} (stores.toml)")
         for name, each in registry.list_command_providers().items()
     ]
-    for each in registry.installed():
+    for each in registry.list_installed():
         if each.shadowed:
             text = f"ignored: the provider from {each.package} has the same name as a built-in store"
             found.append(Diagnosis("note", each.name, text, f"update or uninstall {each.package}"))
@@ -255,7 +255,7 @@ def _examine_store(
         if not isinstance(store, Diagnoses):
             return {}
         findings = yield from operations.on(store).administer(Verb.EXAMINE, examined)
-        if is_native(name) and name != operations.name and not _has_desktop():
+        if is_system_keyring(name) and name != operations.name and not _has_desktop():
             findings = [_mark_unneeded(each) if each.state == "problem" else each for each in findings]
         return {name: findings} if findings else {}
     finally:
@@ -323,7 +323,9 @@ def _check_daemon() -> Diagnosis:
 
 def _check_environment() -> list[Diagnosis]:
     return [
-        Diagnosis("ok" if place.advice is None else "note", place.name, f"detected from {place.mark}", place.advice)
+        Diagnosis(
+            "ok" if place.advice is None else "note", place.name, f"detected from {place.detected_by}", place.advice
+        )
         for place in detect_host_environments()
     ] or [Diagnosis("ok", "surroundings", "no container, WSL, SSH session or CI detected")]
 
@@ -366,7 +368,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
         return None
 
     try:
-        others, is_stable = list_other_local_stores(operations.name), is_remembered(settings)
+        others, is_stable = list_other_local_stores(operations.name), is_default_remembered(settings)
     except FactoryWagerError:  # `_check_auto_selection` reports it
         return []
     if not others or (settings.named_store is not None and is_stable):
@@ -382,7 +384,7 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
         if is_stable
         else "commands that cannot reach the keyring use the vault"
     )
-    backup = quote_argument(os.path.join(default_home(settings), "merge.age"))
+    backup = quote_argument(os.path.join(default_vault_directory(settings), "merge.age"))
     steps = (
         f"fw store backup --store vault --force {backup}",
         f"fw store restore --store {keyring} {backup}",
@@ -393,12 +395,12 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
 
 
 def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
-    ref = Ref(DOCTOR, f"round-trip-{secrets.token_hex(8)}")
+    ref = Ref(DOCTOR_SERVICE, f"round-trip-{secrets.token_hex(8)}")
     value = Secret(secrets.token_hex(32))
     operations = operations.internally("round trip")
     try:
-        if operations.name == FORWARDED:
-            yield from operations.list(DOCTOR)
+        if operations.name == FORWARDED_STORE:
+            yield from operations.list(DOCTOR_SERVICE)
             return None
         yield from operations.set(ref, Secret(value.bytes))
         if operations.caller.rehearsing:

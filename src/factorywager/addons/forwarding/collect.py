@@ -9,11 +9,11 @@ from contextlib import suppress
 from ...errors import AccessDeniedError, ArgumentValueError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.settings import FORWARDED
+from ...model.settings import FORWARDED_STORE
 from ...operations import Operations
-from ...operations.follow import check_reachable, follow
+from ...operations.follow import follow, reject_reserved_service
 from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery
-from ...project.dotenv.lines import name_shadowed_entry
+from ...project.dotenv.lines import get_shadowed_entry_name
 from ...project.inventory import Inventory
 from ...project.manifest.conversion import is_delivered_as_stored
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
@@ -29,7 +29,7 @@ def choose_variables(
     """Return the variables to forward: those that `run` or `get` would deliver, except leases."""
     manifest = resolver.manifest
     for name in only:
-        if name in manifest.declarations and not manifest.declarations[name].reaches("get"):
+        if name in manifest.declarations and not manifest.declarations[name].allows_delivery("get"):
             raise ArgumentValueError(f"{name} cannot be forwarded, because the manifest does not let programs read it")
     names = []
     for name in select_declared(manifest, scope, only, excluded, "get"):
@@ -86,7 +86,9 @@ def add_variables(
             if outcome.status is ValueStatus.RESOLVED and outcome.value is not None:
                 for ref in filter(None, (variable, entry)):
                     snapshot.add_value(ref, outcome.value)
-            shadowed = name_shadowed_entry(outcome.declaration.entry)  # a dotenv file's value that another overrides
+            shadowed = get_shadowed_entry_name(
+                outcome.declaration.entry
+            )  # a dotenv file's value that another overrides
             for service in manifest.services_of(name) if manifest.dotenvs else ():
                 if shadowed in snapshot.stored.get(service, ()):
                     yield from add_entry(snapshot, operations, Ref(service, shadowed))
@@ -99,7 +101,9 @@ def _find_entry(snapshot: ForwardedSecrets, resolver: Resolver, outcome: ValueOu
     """Return the entry that holds exactly this value, so that the library and references can read it by name."""
     declaration, stored = outcome.declaration, snapshot.stored
     for source in resolver.list_stores(declaration) if is_delivered_as_stored(declaration) else ():
-        is_origin = source.operations.name == FORWARDED or (outcome.source or "").startswith(source.place(declaration))
+        is_origin = source.operations.name == FORWARDED_STORE or (outcome.source or "").startswith(
+            source.describe_location(declaration)
+        )
         if is_origin and source.operations.store is resolver.operations.store:
             refs = source.list_refs(declaration)
             return next((ref for ref in refs if ref.service not in stored or ref.name in stored[ref.service]), None)
@@ -127,7 +131,7 @@ def hold_back(
 
 def add_entry(snapshot: ForwardedSecrets, operations: Operations, ref: Ref) -> Flow[None]:
     """Add one entry. If it is a reference, the other side gets the value that it refers to."""
-    check_reachable(operations, ref.service)
+    reject_reserved_service(operations, ref.service)
     value: Secret = yield from follow(operations, (yield from operations.require(ref)))
     snapshot.add_value(ref, value)
     value.wipe()

@@ -16,7 +16,7 @@ from contextlib import ExitStack, suppress
 from typing import Final
 
 from ...errors import ArgumentValueError, ConflictError, PlatformError
-from ...system.files.private import discard, make_directory
+from ...system.files.private import make_private_directory, try_remove
 from ...system.launch import Program, make_start_error
 from .server import ForwardingServer
 
@@ -56,7 +56,7 @@ class SocketEndpoint:
             self._listener = stack.enter_context(socket.socket(socket.AF_UNIX))
             try:
                 self._listener.bind(self.path)
-                stack.callback(discard, self.path)
+                stack.callback(try_remove, self.path)
                 os.chmod(self.path, 0o600)
                 self._listener.listen(socket.SOMAXCONN)
                 self._janitor = subprocess.Popen(  # noqa: S603
@@ -152,7 +152,7 @@ def _prepare_directory(path: str) -> None:
     """Create the socket's directory, and remove a socket that nothing listens on."""
     if len(os.fsencode(path)) > _MAX_PATH:
         raise ArgumentValueError(f"{path} is too long for a Unix socket", hint="use a directory with a shorter path")
-    make_directory(os.path.dirname(path))
+    make_private_directory(os.path.dirname(path))
     if not os.path.lexists(path):
         return
     with socket.socket(socket.AF_UNIX) as probe:
@@ -161,4 +161,4 @@ def _prepare_directory(path: str) -> None:
             raise ConflictError(
                 f"{path} is in use", hint="stop the other `fw project forward`, or use another directory"
             )
-    discard(path)
+    try_remove(path)

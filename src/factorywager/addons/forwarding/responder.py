@@ -13,7 +13,7 @@ from ...model import Ref, Secret
 from ...model.operation import Verb
 from ...model.partial_values import PartialValues
 from ...operations import Operations
-from ...stores.forwarded.protocol import VARIABLES, decode_message, encode_message
+from ...stores.forwarded.protocol import VARIABLES_PREFIX, decode_message, encode_message
 from ...stores.store import Store, Terms
 from .snapshot import ForwardedSecrets
 
@@ -92,7 +92,7 @@ class Responder:
             yield from ()
             raise AccessDeniedError("not forwarded")
 
-        if refs and not refs[0].service.startswith(VARIABLES):  # the other side goes on to ask for the entries
+        if refs and not refs[0].service.startswith(VARIABLES_PREFIX):  # the other side goes on to ask for the entries
             with suppress(AccessDeniedError):
                 names = [ref.name for ref in refs]
                 blocking.run(self._audited.administer(Verb.GET_MANY, reject, refs[0].service, *names))

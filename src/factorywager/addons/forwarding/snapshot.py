@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ...model import Ref, Secret
-from ...stores.forwarded.protocol import VARIABLES
+from ...stores.forwarded.protocol import VARIABLES_PREFIX
 
 
 class ForwardedSecrets:
@@ -38,7 +38,9 @@ class ForwardedSecrets:
 
     def list_entries(self, service: str | None) -> list[Ref]:
         return sorted(
-            ref for ref in self.values if service in (None, ref.service) and not ref.service.startswith(VARIABLES)
+            ref
+            for ref in self.values
+            if service in (None, ref.service) and not ref.service.startswith(VARIABLES_PREFIX)
         )
 
     def close(self) -> None:

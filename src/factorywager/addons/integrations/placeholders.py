@@ -10,7 +10,7 @@ from typing import Final
 from ...errors import AccessDeniedError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...model.credential_request import CredentialRequest, FoundCredential, entry_name
+from ...model.credential_request import CredentialRequest, FoundCredential, format_credential_name
 from ...running.broker_client import OUTSIDE_BROKER_HINT, request_placeholder
 
 _PLACEHOLDER_TOOLS: Final = (
@@ -72,7 +72,9 @@ def swap_for_placeholder(
         value, *attributes = bytes(view).split(b"\n") if question.tool == "git" else [bytes(view)]
     found.value.wipe()
     place = question.places[0]
-    mark = yield from request_placeholder(entry_name(question.tool, place, found.user), value, place, deadline)
+    mark = yield from request_placeholder(
+        format_credential_name(question.tool, place, found.user), value, place, deadline
+    )
     kept = [
         each for each in attributes if not each.startswith(b"oauth_refresh_token=")
     ]  # it is for no request of git's

@@ -21,7 +21,7 @@ def make_unverified_prompt(session: Session, tool: str) -> Callable[[str], bool]
             f"Cannot verify that {tool} can read {escape_text(login)}, "
             "because the store must be unlocked interactively."
         )
-        return session.at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
+        return session.can_prompt_at_terminal and session.prompts.confirm(f"{why} Move it anyway?")
 
     return accept
 

@@ -25,7 +25,7 @@ from ...model import Secret
 from ...model.shell import format_clock_advice
 from ...project.sources.lease_record import AuthLookup
 from ...stores.aws.forms import FormClient, find_xml_text
-from ...stores.aws.identity import TOKENS, AwsAccess, AwsIdentity
+from ...stores.aws.identity import STS, AwsAccess, AwsIdentity
 from ...stores.aws.responses import EXPIRED_SESSION_ERRORS
 from ...stores.aws.stored_key import parse_stored_key
 from ...stores.rest import RestResponse
@@ -149,7 +149,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         self._environment = environment
         self._auth = auth
         self._is_stored = False
-        self._identity = AwsIdentity(means.get("profile", ""), TOKENS)
+        self._identity = AwsIdentity(means.get("profile", ""), STS)
         self._forms = FormClient(self._identity.client)
 
     def close(self) -> None:
@@ -198,7 +198,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
     def _send(self, access: AwsAccess, request: Mapping[str, str], terms: Terms) -> Flow[RestResponse]:
         repeats = "TokenCode" not in request  # AWS accepts a code once
         try:
-            return (yield from self._forms.request(access, request, terms.deadline, repeats=repeats))
+            return (yield from self._forms.request(access, request, terms.deadline, is_idempotent=repeats))
         except (DeadlineError, UnavailableError) as error:
             error.message = f"cannot create a {self._description}: {error.message}"
             raise

@@ -32,7 +32,7 @@ class AzureLeaseIssuer(ExpiringLeaseIssuer):
     def __init__(self, means: Mapping[str, Any], environment: Mapping[str, str]) -> None:
         super().__init__("Azure", _MAX_LIFETIME)
         self._resource = str(means["resource"]).removesuffix(_SCOPE)
-        self._client = HttpClient(like_requests=True)
+        self._client = HttpClient(use_system_proxy=True)
         self._login = AzureLogin(self._client, environment, self._error)
 
     def close(self) -> None:

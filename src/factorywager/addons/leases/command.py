@@ -76,7 +76,7 @@ class CommandLeaseIssuer:
             raise self._exit_error("revoke", finished.status)
 
     def _run(self, verb: str, key: Secret, terms: Terms) -> Flow[ProcessResult]:
-        return self._programs.run([*self._argv, verb], terms.deadline, given=key.reveal().encode())
+        return self._programs.run([*self._argv, verb], terms.deadline, stdin_data=key.reveal().encode())
 
     def _parse_output(self, verb: str, finished: ProcessResult) -> Mapping[str, Any]:
         """The document that it printed."""

@@ -74,7 +74,7 @@ class GitHubAnswer(NamedTuple):
         return self.failure is not None or self.status >= 500
 
     @property
-    def wait(self) -> float | None:
+    def retry_after(self) -> float | None:
         """The seconds for which GitHub asks to be left alone ("Rate limits for the REST API")."""
         if self.status not in (403, 429):
             return None
@@ -82,7 +82,7 @@ class GitHubAnswer(NamedTuple):
         if after.isdecimal():
             return float(after)
         if self.headers.get("X-RateLimit-Remaining") == "0" and reset.isdecimal():
-            return max(float(reset) - self.headers.now, 1.0)
+            return max(float(reset) - self.headers.server_time, 1.0)
         return 60.0 if self.status == 429 or "rate limit" in self.message else None
 
 
@@ -142,7 +142,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         except (KeyError, TypeError, ValueError):
             raise self._unexpected_response_error() from None
         kept = Secret(dumps({"token": token, "at": int(time.time())}))
-        return LeaseGrant({"token": Secret(token)}, kept, until - answer.headers.now)
+        return LeaseGrant({"token": Secret(token)}, kept, until - answer.headers.server_time)
 
     def _find_installation(self, signed: str, terms: Terms) -> Flow[Mapping[str, Any]]:
         """The app's installation on the account."""
@@ -211,9 +211,9 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         if answer.failure is not None:
             return answer.failure
         app, account = self._config.get("app"), self._config.get("account")
-        if answer.wait is not None:
+        if answer.retry_after is not None:
             return UnavailableError.for_now(
-                "GitHub's rate limit was exceeded", hint=f"try again in {-(-int(answer.wait) // 60)} min"
+                "GitHub's rate limit was exceeded", hint=f"try again in {-(-int(answer.retry_after) // 60)} min"
             )
         if answer.status == 401 and "claim ('iss')" in answer.message:
             return AuthenticationError(
@@ -222,7 +222,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             )
         if answer.status == 401 and re.search(r"claim \('(iat|exp)'\)", answer.message):
             return AuthenticationError(
-                f"this machine's clock is {_format_clock_skew(time.time() - answer.headers.now)} GitHub's",
+                f"this machine's clock is {_format_clock_skew(time.time() - answer.headers.server_time)} GitHub's",
                 hint=format_clock_advice(),
             )
         if "Integration" in answer.message:

@@ -20,9 +20,9 @@ from ...project.sources.lease_record import LeaseRecord
 from ...records.journal import Journal
 from ...records.reader import JournalReader, open_persistent_journals
 from ...stores.store import Terms
-from ...stores.vault.translate import FAILURES
+from ...stores.vault.translate import VAULT_FILE_ERRORS
 from ...system.files.lock import FileLock
-from ...system.files.private import discard
+from ...system.files.private import try_remove
 from .issuers import create_lease_issuer
 from .lease import JOURNAL_KIND, LeaseIssuer
 
@@ -53,7 +53,7 @@ class LeaseLedger:
         if self._holder is not None:
             name, lock = self._holder
             self._holder = None
-            discard(name)
+            try_remove(name)
             lock.close()
 
     # --- looking: nothing is written --------------------------------------------------------------
@@ -84,8 +84,8 @@ class LeaseLedger:
         writer = yield from (yield from self._open_reader()).open_writer()
         try:
             if self._holder is None:
-                path = _get_lock_path(writer.records, f"run-{os.urandom(8).hex()}")
-                self._holder = path, (yield Work(partial(_acquire_lock, path), writer.records.terms().deadline))
+                path = _get_lock_path(writer.reader, f"run-{os.urandom(8).hex()}")
+                self._holder = path, (yield Work(partial(_acquire_lock, path), writer.reader.terms().deadline))
             lease = lease._replace(holder=os.path.basename(self._holder[0]))
             return (yield from writer.begin([lease], {_KEY: key}, int(time.time())))
         finally:
@@ -138,7 +138,7 @@ class LeaseLedger:
                 yield from self.forget(journal)  # nothing that anybody could do is left
             else:
                 found.append((journal, None))
-            discard(_get_lock_path((yield from self._open_reader()), journal.items[0].holder))
+            try_remove(_get_lock_path((yield from self._open_reader()), journal.items[0].holder))
         return found
 
     def _open_reader(self) -> Flow[JournalReader[LeaseRecord]]:
@@ -162,7 +162,7 @@ def _get_lock_path(records: JournalReader[LeaseRecord], name: str) -> str:
 
 
 def _acquire_lock(path: str) -> FileLock:
-    lock = FileLock(path, FAILURES)
+    lock = FileLock(path, VAULT_FILE_ERRORS)
     lock.try_acquire()  # no other process knows its name
     return lock
 
@@ -170,7 +170,7 @@ def _acquire_lock(path: str) -> FileLock:
 def _is_unlocked(path: str) -> bool:
     if not os.path.lexists(path):
         return True
-    lock = FileLock(path, FAILURES)
+    lock = FileLock(path, VAULT_FILE_ERRORS)
     try:
         return lock.try_acquire()
     finally:

@@ -65,7 +65,7 @@ class OpenBaoLeaseIssuer:
         return Secret(_get_token(_require_success(answer)))
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
-        token, path = key.reveal(), self._session.access.place.mount
+        token, path = key.reveal(), self._session.access.location.mount
         body = None if self._request is None else dumps(self._request).encode()
         try:
             answer = yield from self._session.request("GET" if body is None else "POST", path, terms, body, token=token)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...flow import Deadline, Flow, Pause
 from ...model import Ref
-from ...operations.limits import PlannedEntry, require_fit
+from ...operations.limits import PlannedEntry, require_within_limits
 
 if TYPE_CHECKING:
     from ...model import Secret
@@ -36,4 +36,4 @@ def check_new_values(operations: Operations, service: str, values: Mapping[str, 
     """
     hint = "move the secret to a store without this limit, then rotate it: `fw secret move NAME --to-store vault`"
     entries = [PlannedEntry(f"the new value of {name}", Ref(service, name), value) for name, value in values.items()]
-    return require_fit(operations, entries, lambda *_: hint)
+    return require_within_limits(operations, entries, lambda *_: hint)

@@ -92,7 +92,7 @@ class Checklist:
         """Tick off a value that is not a secret."""
         self._marks[ref] = "ignored"
         yield from self._save()
-        yield from leaks.forget(self._operations, ref)
+        yield from leaks.delete_leak_records(self._operations, ref)
 
     def _read(self, refs: Collection[Ref]) -> Flow[dict[Ref, bool]]:
         """Return whether each readable value is a reference."""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...errors import ConflictError, UnavailableError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.ref import ROTATIONS
+from ...model.ref import ROTATIONS_SERVICE
 from ...model.stored_format import StoredFormat
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class RotationClaims:
         self._force = force
         service, names = journal.items[0].service, journal.items[0].names
         shared = names if operations.name in _SHARED_STORES else ()
-        self._refs = [Ref(ROTATIONS, f"{service}/{name}") for name in shared]
+        self._refs = [Ref(ROTATIONS_SERVICE, f"{service}/{name}") for name in shared]
 
     def take(self) -> Flow[None]:
         """Claim the entries, unless that was done.
@@ -101,13 +101,13 @@ class RotationClaims:
         """Whether a claim is left from a rotation of this machine that was killed at its very end."""
         if claim.get("ledger") != self._machine_id:
             return False
-        open_ones = {each.identity for each in (yield from self._writer.journals()) if each.unfinished}
+        open_ones = {each.identity for each in (yield from self._writer.journals()) if each.is_unfinished}
         return claim.get("rotation") not in open_ones
 
     @property
     def _machine_id(self) -> str:
         """This machine's ID, derived from its journal key, which no other machine has."""
-        return self._writer.fingerprints.of("claim", b"")
+        return self._writer.fingerprints.compute("claim", b"")
 
     def _build_claim(self) -> Secret:
         from platform import node

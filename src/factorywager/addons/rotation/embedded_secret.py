@@ -45,7 +45,8 @@ def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> 
     names = {part.name for part in found}
     is_public = member is not None
     while part := next(
-        (each for each in find_secret_parts(text, public=is_public) if each.name in names and each.text != new), None
+        (each for each in find_secret_parts(text, include_public=is_public) if each.name in names and each.text != new),
+        None,
     ):
         text = part.replace(new)
     return Secret(text)
@@ -80,7 +81,7 @@ def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None
     Raises:
         ArgumentValueError: see `extract_secret`.
     """
-    every = find_secret_parts(text, public=member is not None)
+    every = find_secret_parts(text, include_public=member is not None)
     if not every.is_certain or text.startswith("-----BEGIN "):
         return None
     # what holds another one in the same place, such as the login that docker has in base64, follows it

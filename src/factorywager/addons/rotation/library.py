@@ -51,7 +51,7 @@ class ServiceRotations:
 
     def resume(self, name: str, *, waits: bool, force: bool) -> Flow[RotationInfo]:
         def act(rotations: Rotations) -> Flow[RotationInfo]:
-            open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.unfinished]
+            open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.is_unfinished]
             return _build_info(
                 (yield from rotations.resume(self._require_last(open_ones, name), waits=waits, force=force))
             )

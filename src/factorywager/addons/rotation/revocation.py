@@ -200,7 +200,7 @@ def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
     for credential, token in tokens.items():
         interface = next((each for mark, each in _BY_PREFIX.items() if credential.startswith(mark)), None)
         if interface is None:
-            contents.others.append(token.revoke)
+            contents.others.append(token.revoke_hint)
         else:
             contents.issued.append(RevocableToken(interface, credential, at or interface.at))
     if not tokens or _has_other_secret(text, within, tokens):

@@ -239,7 +239,7 @@ class Rotations:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
         journal = now[journal.identity]
         (rotated,) = journal.items
-        yield from writer.records.unlock(journal)
+        yield from writer.reader.unlock(journal)
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
         return RotationMachine(self._operations, writer, journal, driver, self._now, waits=waits, force=force)
 
@@ -308,7 +308,7 @@ def _check_no_open_rotation(journals: Sequence[Journal[RotationRecord]], task: R
     names = {task.ref.name, *task.also}
     for journal in journals:
         (rotated,) = journal.items
-        if journal.unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
+        if journal.is_unfinished and rotated.service == task.ref.service and not names.isdisjoint(rotated.names):
             raise ConflictError(
                 "the previous rotation of this secret is not finished; nothing was changed",
                 hint=_resume_or_undo_hint(rotated),

@@ -121,7 +121,7 @@ def plan_rotations(
 
 
 def _find_entry(resolver: Resolver, declaration: Declaration) -> Flow[Ref | None]:
-    destination = resolver.destination(declaration)
+    destination = resolver.find_writable_store(declaration)
     if destination is None or destination.operations.store is not resolver.operations.store:
         return None
     for ref in destination.list_refs(declaration):
@@ -164,7 +164,7 @@ def find_due_on_leak(resolver: Resolver) -> set[Ref]:
     """The entries that a manifest wants replaced as soon as they leak (``on_leak = "due"``)."""
     found: set[Ref] = set()
     for declaration in resolver.manifest.declarations.values():
-        destination = resolver.destination(declaration) if declaration.on_leak == "due" else None
+        destination = resolver.find_writable_store(declaration) if declaration.on_leak == "due" else None
         if destination is not None and destination.operations.store is resolver.operations.store:
             found.update(destination.list_refs(declaration))
     return found

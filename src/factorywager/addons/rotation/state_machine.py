@@ -285,7 +285,7 @@ class RotationMachine:
         changes = yield from self._plan_writes(new, back=back)
         if changes:
             copies = {name: Secret(value.bytes) for name, value in changes.items()}  # what stores them wipes them
-            for ref in set((yield from self._writer.records.read_protected(self.journal)).values()):
+            for ref in set((yield from self._writer.reader.read_protected(self.journal)).values()):
                 if ref.name in copies and not (yield from self._operations.exists(ref)):  # deleted since
                     yield from self._operations.protecting().set(ref, copies.pop(ref.name))
             if copies:

@@ -107,7 +107,7 @@ class Sandbox:
                 hint="move the project to its own directory, or run without the sandbox",
             )
         self._mounts = Mounts()
-        workspace = Workspace(self._mounts, project.root, project.present)
+        workspace = Workspace(self._mounts, project.root, project.existing_paths)
         self._workspaces.append(workspace)
         shared = project.manifest.agents.get("files", ())
         self._mounts.share(shared, home)

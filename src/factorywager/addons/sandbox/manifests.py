@@ -65,7 +65,7 @@ def record_own_change(change: ManifestChange) -> None:
 
 
 def _was_changed(project: Project) -> bool:
-    paths = [*project.present, *project.absent]
+    paths = [*project.existing_paths, *project.missing_paths]
     top = get_current_directory()
     while top != "/":
         record = read_record(locate_state(top, STATE_KIND))

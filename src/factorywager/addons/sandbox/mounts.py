@@ -7,7 +7,14 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from ...errors import ArgumentValueError
-from ...model.home import cache_directory, config_directory, data_home, default_home, state_directory, user_home
+from ...model.home import (
+    cache_directory,
+    config_directory,
+    data_home,
+    default_vault_directory,
+    state_directory,
+    user_home,
+)
 from ...project.location import is_within
 
 
@@ -127,7 +134,7 @@ class Mounts:
 def list_private_directories() -> list[str]:
     """The places of this program, of the keyrings, and of the session's sockets."""
     data = data_home()
-    places = [default_home(), state_directory(), cache_directory(), config_directory()]
+    places = [default_vault_directory(), state_directory(), cache_directory(), config_directory()]
     places += [f"{data}/keyrings", f"{data}/kwalletd", os.environ.get("XDG_RUNTIME_DIR"), "/run"]
     return [os.path.realpath(each) for each in places if each]
 

@@ -171,7 +171,7 @@ def enter() -> NoReturn:
             from .pinned_links import pin_links
 
             pin_links(links)
-        drop_inherited_state(linked=False)
+        drop_inherited_state(link_user_keyring=False)
         os.closerange(3, os.sysconf("SC_OPEN_MAX"))
         program = Program([*map(os.fsencode, words[end + 1 :])], os.environb)
         os._exit(run_sandboxed(words[:end], program, int(supervisor)))

@@ -186,11 +186,11 @@ class _RegistryCredentials:
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
         from ...model.credential_request import CredentialRequest
-        from ...model.ref import HELPERS
+        from ...model.ref import HELPERS_SERVICE
         from ..integrations.helpers.lookup import look_up
 
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
-        found = self._read(lambda: look_up(self._session.operations, HELPERS, question))
+        found = self._read(lambda: look_up(self._session.operations, HELPERS_SERVICE, question))
         if found is None or found.value is None:
             return None
         with found.value.bytes as view:

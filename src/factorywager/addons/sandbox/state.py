@@ -15,7 +15,7 @@ from ...errors import CorruptError, PlatformError, UnavailableError
 from ...model.digests import sha256
 from ...model.home import state_directory
 from ...model.stored_format import StoredFormat
-from ...system.files.private import make_directory
+from ...system.files.private import make_private_directory
 from .untrusted import read_file, write_file
 
 FORMAT: Final = StoredFormat("a sandbox's record", 1)
@@ -57,7 +57,7 @@ class SharedState:
 
     def __init__(self, path: str, kind: str) -> None:
         self.directory = locate_state(path, kind)
-        make_directory(self.directory)
+        make_private_directory(self.directory)
         self.record: dict[str, Any] = {}
         self._running: int | None = None
 

@@ -16,7 +16,7 @@ from typing import Final, NoReturn
 
 from ...system.launch import NOT_EXECUTABLE, NotStartedError, Program
 from ...system.libc import call
-from ...system.supervision.child import FORWARDED, ExecStatusPipe, exit_like_child, fork_child, signal_own_group
+from ...system.supervision.child import FORWARDED_SIGNALS, ExecStatusPipe, exit_like_child, fork_child, signal_own_group
 from .privileges import block_terminal_injection, drop_privileges
 
 if sys.platform != "linux":
@@ -41,7 +41,9 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
     Raises:
         NotStartedError: the sandbox or the program cannot be started.
     """
-    signals = {number for number in FORWARDED if signal.getsignal(number) is not signal.SIG_IGN} | {signal.SIGCHLD}
+    signals = {number for number in FORWARDED_SIGNALS if signal.getsignal(number) is not signal.SIG_IGN} | {
+        signal.SIGCHLD
+    }
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     sandbox, job = _Sandbox(bubblewrap), _Job()
     try:
@@ -134,7 +136,7 @@ class _Job:
                 started.fail(f"cannot enter the sandbox: {error.strerror}")
             started.exec_program(program, {}, mask)
 
-        self._pid = fork_child(exec_child, bound=False)  # the sandbox ends with this process
+        self._pid = fork_child(exec_child, dies_with_parent=False)  # the sandbox ends with this process
         try:
             started.wait(program)
         except NotStartedError:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...flow.time_slices import Steps
-from ...project.exclusions import FWIGNORE, MAX_IGNORE_FILE_SIZE, TOO_LONG, ExclusionRules
+from ...project.exclusions import FWIGNORE, IGNORE_FILE_TOO_LARGE, MAX_IGNORE_FILE_SIZE, ExclusionRules
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -84,7 +84,7 @@ class CommittedRules:
             if kind != b"blob" or not size.isdigit():
                 continue  # there is none
             if int(size) > MAX_IGNORE_FILE_SIZE:
-                self._findings.skip(f"{directory}{FWIGNORE}", TOO_LONG)
+                self._findings.skip(f"{directory}{FWIGNORE}", IGNORE_FILE_TOO_LARGE)
                 continue
             text = yield from self._output("cat-file", "blob", name.decode())
             self._rules[commit].add_rules(f"./{directory}", f"{directory}{FWIGNORE}", text)

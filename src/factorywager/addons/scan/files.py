@@ -16,14 +16,14 @@ from ...flow import Deadline
 from ...flow.time_slices import Steps
 from ...project.exclusions import ExclusionRules
 from ...system.files.descriptor import (
-    IN_CLOUD,
+    CLOUD_ONLY_REASON,
     describe_skip_reason,
     ends_at,
     is_in_cloud,
     is_link,
     read_at,
+    read_blocking,
     read_into,
-    read_now,
 )
 from ...system.files.reading import STDIN, open_no_follow
 from ...system.repositories import REPOSITORY_ENTRIES, resolve_git_file
@@ -175,7 +175,7 @@ class FileSearch:
                         self._findings.skip(path, "not a regular file")
                     elif not self._was_named(entry.name, path) and not check_excluded(path, False):
                         if sys.platform != "linux" and is_in_cloud(entry.stat()):
-                            self._findings.skip(path, IN_CLOUD)
+                            self._findings.skip(path, CLOUD_ONLY_REASON)
                             continue
                         rest = self._file(path, place)
                         if rest is not None:
@@ -229,7 +229,7 @@ class FileSearch:
             try:
                 if self._is_limited and not self._is_within_limits(path, descriptor):
                     return None
-                size = read_now(descriptor, window.buffer)
+                size = read_blocking(descriptor, window.buffer)
                 self._findings.searched[place] += 1
                 kind = None
                 if self._archives is not None:
@@ -258,7 +258,7 @@ class FileSearch:
             self._skip(STDIN, describe_skip_reason(error))
             return
         if stat.S_ISREG(os.fstat(descriptor).st_mode):
-            size = read_now(descriptor, self._scanner.window.buffer)
+            size = read_blocking(descriptor, self._scanner.window.buffer)
             kind = None if self._archives is None else detect_archive(self._scanner.window.buffer, size)
             self._findings.searched[place] += 1
             yield from self._closing(STDIN, descriptor, self._rest(target, descriptor, size, kind))
@@ -306,7 +306,7 @@ class FileSearch:
         if kind is not None and self._archives is not None:
             yield from self._archives.search(kind, target, descriptor, size)
             return
-        yield from self._scanner.stream(FileLocator(target), lambda rest: read_now(descriptor, rest), size)
+        yield from self._scanner.stream(FileLocator(target), lambda rest: read_blocking(descriptor, rest), size)
         if self._scanner.with_embedded_data and self._archives is not None:
             yield from self._archives.search_embedded(target, descriptor)
 

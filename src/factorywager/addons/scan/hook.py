@@ -23,7 +23,7 @@ from ...system.files.exchange import read_if_exists
 from ...system.files.private import make_public_directory
 from ...system.files.reading import FileKind
 from ...system.files.writing import check_can_write, write_atomically
-from ...system.git import git
+from ...system.git import git_command
 from ...system.processes import IMPORT_PATH, Command, RunProcess
 from ...system.repositories import find_worktree_root
 
@@ -232,7 +232,7 @@ def _locate_hooks() -> Flow[_HookLocation]:
 
 def _ask_git(*arguments: str) -> Flow[tuple[int, str]]:
     """Git's exit status, and its output if that is 0."""
-    command = git(*arguments)
+    command = git_command(*arguments)
     done = yield RunProcess(Command(command.argv, command.environment), Deadline(_TIMEOUT))
     return done.status, "" if done.status else os.fsdecode(done.output.rstrip(b"\r\n"))
 

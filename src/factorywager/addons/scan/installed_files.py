@@ -11,7 +11,7 @@ from base64 import urlsafe_b64encode
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...system.files.descriptor import read_now
+from ...system.files.descriptor import read_blocking
 from ...system.files.reading import open_no_follow, read_regular_file
 
 if TYPE_CHECKING:
@@ -101,7 +101,7 @@ def _digest(path: Path, algorithm: str) -> _Digest | None:
     try:
         descriptor = open_no_follow(path)
         try:
-            while size := read_now(descriptor, buffer):
+            while size := read_blocking(descriptor, buffer):
                 hasher.update(memoryview(buffer)[:size])
         finally:
             os.close(descriptor)

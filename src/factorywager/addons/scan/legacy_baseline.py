@@ -64,7 +64,7 @@ class LegacyFindings:
 
 
 def _make_hmac(fingerprints: Fingerprints) -> hmac.HMAC:
-    with fingerprints.key().lease() as view:
+    with fingerprints.copy_key().lease() as view:
         key = bytearray(view)
     try:
         return hmac.new(key, digestmod="sha256")

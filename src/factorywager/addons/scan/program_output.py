@@ -11,7 +11,7 @@ from ...errors import PlatformError
 from ...flow import Deadline
 from ...flow.time_slices import Steps
 from ...system.child import ChildProcess
-from ...system.git import git
+from ...system.git import git_command
 from ...system.processes import Command
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def read_git_output(*arguments: str, repository: str | None = None, stdin: bytes
         PlatformError: git failed.
     """
     printed = bytearray()
-    with start_git(git(*arguments, repository=repository), stdin) as child:
+    with start_git(git_command(*arguments, repository=repository), stdin) as child:
         yield from collect_output(child, printed)
     return bytes(printed)
 

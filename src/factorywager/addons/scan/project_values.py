@@ -11,7 +11,7 @@ from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, Fact
 from ...flow import Flow
 from ...model import Ref, Secret, __version__
 from ...model.reference import SCHEME
-from ...model.settings import FORWARDED, Settings, is_behind_broker
+from ...model.settings import FORWARDED_STORE, Settings, is_behind_broker
 from ...operations import Operations
 from ...project.exclusions import ExclusionRules
 from ...project.inventory import Inventory, ValueLocation, take_inventory
@@ -172,4 +172,4 @@ def _is_out_of_reach(inventory: Inventory, place: ValueLocation, error: FactoryW
     is_outsider = isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")
     is_other_profile = not set(place.resolver.manifest.profiles) <= set(first.manifest.profiles)
     is_single = place.declaration.foreign_entry is not None
-    return is_outsider or is_other_profile or is_single or first.operations.name == FORWARDED
+    return is_outsider or is_other_profile or is_single or first.operations.name == FORWARDED_STORE

@@ -38,11 +38,11 @@ def prove(
 
     .. versionadded:: 1.4
     """
-    sealer = yield from keys.obtain(operations)
+    sealer = yield from keys.get_or_create(operations)
     try:
-        signer = yield from signing.obtain(operations)
+        signer = yield from signing.get_or_create(operations)
         try:
-            report = yield from scan_with_key(Fingerprints(sealer.key()), operations, scope, on_progress)
+            report = yield from scan_with_key(Fingerprints(sealer.copy_key()), operations, scope, on_progress)
             replaced = yield from _list_replaced_leaks(operations, scope)
             return seal(sealer, signer, _build_report(operations.name, scope, report, version, replaced))
         finally:
@@ -72,7 +72,7 @@ def check_sealing(operations: Operations) -> Flow[bool]:
         found = yield from module.find(operations)
         if found is None:
             has_key = False
-            found = yield from module.obtain(operations)  # `operations` are those of a dry run
+            found = yield from module.get_or_create(operations)  # `operations` are those of a dry run
         found.wipe()
     return has_key
 

@@ -13,7 +13,7 @@ from ...flow.time_slices import Steps
 from ...system.child import ChildProcess
 from ...system.files.descriptor import describe_skip_reason, read_at
 from ...system.files.reading import open_no_follow
-from ...system.git import git
+from ...system.git import git_command
 from .archives import TEXT, ArchiveSearch
 from .finding import ScanTarget
 from .git_objects import ALL_COMMITS, COMMIT_MESSAGE_SUFFIX, CatFileParser, ObjectLocator, trace_commits
@@ -333,7 +333,7 @@ class RepositorySearch:
         return (yield from read_git_output(*command, repository=self.directory, stdin=stdin))
 
     def _git(self, *command: str, stdin: ChildProcess | bytes | None = None) -> AbstractContextManager[ChildProcess]:
-        return start_git(git(*command, repository=self.directory), stdin)
+        return start_git(git_command(*command, repository=self.directory), stdin)
 
 
 def _as_lines(names: Iterable[str]) -> bytes:

@@ -188,7 +188,7 @@ def scan_for_baseline(
 
     .. versionadded:: 1.4
     """
-    return (yield from scan_with_key((yield from keys.obtain(operations)), operations, scope, on_progress))
+    return (yield from scan_with_key((yield from keys.get_or_create(operations)), operations, scope, on_progress))
 
 
 def scan_with_key(
@@ -205,7 +205,7 @@ def scan_with_key(
     if fingerprints is not None and scope.baseline is not None and not scope.baseline.has_key:
         fingerprints.wipe()
         fingerprints = None  # the baseline is from before there was a key
-    key_id = None if fingerprints is None else fingerprints.of("key", b"")[:SHOWN_DIGITS]
+    key_id = None if fingerprints is None else fingerprints.compute("key", b"")[:SHOWN_DIGITS]
     fingerprints = fingerprints or Fingerprints()
     try:
         if scope.baseline is not None:

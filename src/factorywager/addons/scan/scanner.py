@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...detection.tokens import identify_token_in_buffer
 from ...flow.time_slices import Steps
 from ...matching.copies import UNKNOWN, Hit
-from ...matching.forms import LINE
+from ...matching.forms import KEY_LINE_KIND
 from ...records.fingerprints import SHOWN_DIGITS
 from .finding import MAX_LISTED, Finding, Findings, HitLocation, ScanTarget
 from .identity import CanonicalPaths, make_keyless_id
@@ -81,7 +81,9 @@ class Scanner:
         self._installed = InstalledFiles(findings)
         self._identities = CanonicalPaths()
         self._remembered: dict[tuple[str, str, str], str] = {}  # the identities of what was found last
-        self._known: dict[int, tuple[str, str | None]] = {}  # by `Hit.stored`: the fingerprint, and how it is revoked
+        self._known: dict[
+            int, tuple[str, str | None]
+        ] = {}  # by `Hit.value_index`: the fingerprint, and how it is revoked
 
     def search(self, target: ScanTarget, size: int) -> None:
         """Search a target that is in the first ``size`` bytes of the buffer as a whole."""
@@ -146,26 +148,26 @@ class Scanner:
         unlisted: dict[tuple[int, str, ScanTarget | None], str] = {}
         more: Counter[str] = Counter()
         for hit in self._drop_overlaps(hits, ends):
-            identity = unlisted.get((hit.stored, hit.kind, None))
+            identity = unlisted.get((hit.value_index, hit.kind, None))
             if identity is None:
                 location = locator.locate(self.window, hit)
                 if location is None or (hit.is_unknown and self._installed.has(location.target)):
                     continue
-                if not hit.is_unknown and _is_original(self._values[hit.stored], location.target):
+                if not hit.is_unknown and _is_original(self._values[hit.value_index], location.target):
                     continue
-                identity = unlisted.get((hit.stored, hit.kind, location.target))
+                identity = unlisted.get((hit.value_index, hit.kind, location.target))
                 if identity is None:
                     finding = self._finding(hit, location)
                     if not hit.is_unknown:
-                        stored = self._values[hit.stored]
+                        stored = self._values[hit.value_index]
                         finding = finding._replace(
                             is_revoked=stored.is_revoked, members=stored.members, sources=stored.sources
                         )
                     if not self.findings.add(finding) and not hit.is_unknown:
-                        unlisted[hit.stored, hit.kind, None if locator.is_one else location.target] = finding.id
-                    more[finding.id] += hit.more
+                        unlisted[hit.value_index, hit.kind, None if locator.is_one else location.target] = finding.id
+                    more[finding.id] += hit.omitted_copies
                     continue
-            more[identity] += 1 + hit.more
+            more[identity] += 1 + hit.omitted_copies
         for identity, times in more.items():
             if times:
                 self.findings.count(identity, times)
@@ -181,7 +183,7 @@ class Scanner:
         spans: list[tuple[int, int]] = []  # of stored values, which come first; in order, except for overlaps
         for hit in hits:
             begin, end = self.window.base + hit.begin, self.window.base + hit.end
-            entry = hit.stored if hit.is_unknown else self._entries[hit.stored]
+            entry = hit.value_index if hit.is_unknown else self._entries[hit.value_index]
             last, was_line = ends.get(entry, (0, False))
             if was_line and begin < last + _NEXT_LINE:
                 ends[entry] = max(end, last), True  # more of the same copy
@@ -193,7 +195,7 @@ class Scanner:
                     continue
             elif has_unknown:
                 insort(spans, (begin, end))
-            ends[entry] = end, hit.kind == LINE
+            ends[entry] = end, hit.kind == KEY_LINE_KIND
             yield hit
 
     def _finding(self, hit: Hit, location: HitLocation) -> Finding:
@@ -203,14 +205,14 @@ class Scanner:
         key = self._inspect_key(hit)
         if hit.is_unknown:
             with self._view[hit.begin : hit.end] as value:
-                fingerprint, revoke = self._fingerprint("value", value), hit.revoke
+                fingerprint, revoke = self._fingerprint("value", value), hit.revoke_hint
             refs: tuple[Ref, ...] = ()
             is_replaced = False
         else:
-            fingerprint, revoke = self._known_value(hit.stored)
-            refs, is_replaced = self._values[hit.stored].refs, self._values[hit.stored].is_replaced
+            fingerprint, revoke = self._known_value(hit.value_index)
+            refs, is_replaced = self._values[hit.value_index].refs, self._values[hit.value_index].is_replaced
         where = target.blob if target.place == "git" and target.blob else self._identities.of(target)
-        identity = self._identity(fingerprint, hit.kind, where, None if hit.is_unknown else hit.stored)
+        identity = self._identity(fingerprint, hit.kind, where, None if hit.is_unknown else hit.value_index)
         kind = hit.kind
         if key is not None:  # the hit is only its header, which is all that older baselines know of it
             is_accepted = self.findings.is_accepted(identity)
@@ -244,7 +246,7 @@ class Scanner:
         if hit.is_unknown:
             with self._view[hit.begin : hit.end] as value:
                 return earlier.contains(self._fingerprints, value, None, where)
-        with self._values[hit.stored].value.bytes as value:
+        with self._values[hit.value_index].value.bytes as value:
             return earlier.contains(self._fingerprints, value, hit.kind, where)
 
     def is_accepted_in(self, finding: Finding, path: str) -> bool:
@@ -274,11 +276,11 @@ class Scanner:
         if stored not in self._known:
             with self._values[stored].value.bytes as view:
                 token = identify_token_in_buffer(view)
-                self._known[stored] = (self._fingerprint("value", view), None if token is None else token.revoke)
+                self._known[stored] = (self._fingerprint("value", view), None if token is None else token.revoke_hint)
         return self._known[stored]
 
     def _fingerprint(self, kind: str, *parts: bytes | memoryview) -> str:
-        return self._fingerprints.of(kind, *parts)[:SHOWN_DIGITS]
+        return self._fingerprints.compute(kind, *parts)[:SHOWN_DIGITS]
 
     def close(self) -> None:
         """Zero the buffer."""

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ...errors import AuthenticationError, CorruptError, NotFoundError
 from ...flow import Deadline, Flow
 from ...model import Ref
-from ...model.ref import SCAN
+from ...model.ref import SCAN_SERVICE
 from ...model.stored_format import StoredFormat
 from ...records import keys, signing
 from ...records.fingerprints import Fingerprints
@@ -37,7 +37,7 @@ FORMAT: Final = StoredFormat("the report", 3)
 _FIRST_PAGE_SEAL_FORMAT: Final = 2  # the first format whose pages have a seal
 _FIRST_SIGNED_FORMAT: Final = 3  # the first format with signatures
 
-_LEGACY_KEY: Final = Ref(SCAN, "proof-key")  # of the seals of format 1
+_LEGACY_KEY: Final = Ref(SCAN_SERVICE, "proof-key")  # of the seals of format 1
 
 _HINT: Final = "pass a report created by `fw audit prove`"
 _REPORT: Final = FileKind("a report", 64 << 20, FileErrors(hints={NotFoundError: _HINT}), _HINT)
@@ -89,7 +89,7 @@ class SealedReport(NamedTuple):
 def seal(sealer: Fingerprints, signer: Signer, body: Mapping[str, Any]) -> dict[str, Any]:
     """A report with its seal and its signature."""
     sealed = {**body, "signer": signer.public.id}
-    sealed["seal"] = sealer.of("seal", _canonical(sealed))
+    sealed["seal"] = sealer.compute("seal", _canonical(sealed))
     sealed["signature"] = signer.sign(_canonical(sealed))
     return sealed
 
@@ -105,11 +105,11 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
     from .page import html
 
     page = html(report, shown)
-    sealer = yield from keys.obtain(operations)
+    sealer = yield from keys.get_or_create(operations)
     try:
-        signer = yield from signing.obtain(operations)
+        signer = yield from signing.get_or_create(operations)
         try:
-            page = f"{page}\n<!-- seal of this page: {sealer.of('page', page.encode())} -->"
+            page = f"{page}\n<!-- seal of this page: {sealer.compute('page', page.encode())} -->"
             return f"{page}\n<!-- signature of this page: {signer.public.id} {signer.sign(page.encode())} -->"
         finally:
             signer.wipe()
@@ -183,8 +183,8 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
     page_seal = None
     sealer = yield from keys.find(operations)
     if sealer is not None:
-        expected.append(sealer.of("seal", text))
-        page_seal = None if sealed.page is None else sealer.of("page", sealed.page)
+        expected.append(sealer.compute("seal", text))
+        page_seal = None if sealed.page is None else sealer.compute("page", sealed.page)
         sealer.wipe()
     if not expected:
         raise AuthenticationError(

@@ -16,14 +16,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...matching.anchors import (
-    HEADS,
+    PREFIX_LENGTHS,
     SearchPattern,
     escape_literal,
     iter_anchor_prefixes,
     iter_anchors,
     survives_line_breaks,
 )
-from ...matching.comparison import CONTEXT, MAX_EXPANSION, match_form
+from ...matching.comparison import CONTEXT_BYTES, MAX_EXPANSION, match_form
 from ...matching.copies import Hit, IdenticalCopies
 from ...matching.forms import EncodedForm, MatchMode, iter_forms
 from ...matching.notations import PLAIN
@@ -71,7 +71,7 @@ class CandidateFilter:
         for each in {text, _SOFT_BREAK.sub(b"", text)}:
             for begin in range(0, len(each), _CHUNK_SIZE):
                 end = min(len(each), begin + _CHUNK_SIZE)
-                for size in HEADS:
+                for size in PREFIX_LENGTHS:
                     for head in {each[at : at + size] for at in range(begin, end)} & self._by_head.keys():
                         found.add(self._by_head[head])
                         found.update(self._others.get(head, ()))
@@ -142,7 +142,7 @@ class Searcher:
         self._values = values
         # base64 of UTF-16 is the longest form
         self._longest = min(_MAX_FORM_SIZE, max((3 * _size(stored) + 8 for stored in values), default=0))
-        self.reach = MAX_EXPANSION * self._longest + CONTEXT
+        self.reach = MAX_EXPANSION * self._longest + CONTEXT_BYTES
         self.locked = True
         self.packed: list[int] = []
         self._whole: list[tuple[int, _CompiledValues]] = []  # with the index of the first value of each portion
@@ -172,7 +172,7 @@ class Searcher:
             self.packed = first.packed
             return hits
         hits = [
-            hit._replace(stored=first + hit.stored)
+            hit._replace(value_index=first + hit.value_index)
             for first, prepared in self._whole
             for hit in prepared.search(data, after, upto, most)
         ]
@@ -203,7 +203,7 @@ class Searcher:
             hits = prepared.search(data, after, upto, limit)
         finally:
             prepared.wipe()
-        return [hit._replace(stored=chosen[hit.stored]) for hit in hits]
+        return [hit._replace(value_index=chosen[hit.value_index]) for hit in hits]
 
     def _compile(self, values: Sequence[StoredValue]) -> _CompiledValues:
         compiled = _CompiledValues(values, self._longest)
@@ -313,7 +313,7 @@ class _CompiledValues:
                         place = match_form(view, text, form.mode, anchor.end_offset, at)
                     if place is None:
                         continue
-                    escaped = place.notation != PLAIN and form.mode in (MatchMode.TEXT, MatchMode.WIDE)
+                    escaped = place.notation != PLAIN and form.mode in (MatchMode.TEXT, MatchMode.UTF16)
                     copies = IdenticalCopies(
                         view, stored, at, place.begin, place.end, place.notation if escaped else form.kind
                     )
@@ -325,7 +325,7 @@ class _CompiledValues:
 
     def _find_wrapped_regions(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
         """Return the regions where a value may span a line break in quoted-printable text."""
-        reach = 2 * self._longest + CONTEXT
+        reach = 2 * self._longest + CONTEXT_BYTES
         begin = end = -1
         for at in breaks:
             if b"\n" in view[max(0, at - 2 - _SHORTEST_LINE) : at - 2].tobytes():

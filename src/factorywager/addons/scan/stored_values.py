@@ -16,7 +16,7 @@ from ...flow import Flow
 from ...matching.parts import find_secret_parts
 from ...model import Info, Ref, Secret
 from ...model.ref import describe_store
-from ...model.standard_names import DATABASE
+from ...model.standard_names import DATABASE_ENTRIES
 from ...model.suggestions import suggest_name
 from ...operations import leaks, previous_versions
 from ...operations.follow import follow
@@ -46,7 +46,7 @@ MIN_VALUE_LENGTH: Final = 6  # characters; shorter values occur everywhere by ch
 _MAX_PREVIOUS_VERSIONS: Final = 1000
 
 # Entries in the guide that are no secrets: a host name occurs in many files and is not a secret.
-CONFIGURATION: Final = frozenset(DATABASE) - {"db-password"}
+CONFIGURATION: Final = frozenset(DATABASE_ENTRIES) - {"db-password"}
 
 
 class StoredValue(NamedTuple):
@@ -150,7 +150,7 @@ class _ValueGatherer:
                 }
                 listed.append((store, infos))
         self._check_patterns({*others.variables, *(ref for _, infos in listed for ref in infos)})
-        self._operations.unlocker.announce(
+        self._operations.unlocker.expect_refs(
             lambda: sorted(ref for _, infos in listed for ref in infos if self._explain_exclusion(ref) is None)
         )
         for store, infos in listed:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 from ...errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
 from ...flow import Flow
 from ...records.journal import Stage
-from ...stores.remote import map_names
+from ...stores.remote import request_each
 from .merging import EntryChange, SyncAction, SyncedState
 from .record import AppliedChange
 from .side import ABSENT, PER_ENTRY_ERRORS, SideState, SyncSide
@@ -201,7 +201,7 @@ class PlanExecutor:
 
         if changes and (yield from self._target(changes[0]).revises()):
             try:
-                yield from map_names(list(by_name), one, self._operations.terms())
+                yield from request_each(list(by_name), one, self._operations.terms())
             except DeadlineError as error:
                 failures.append(error)
         else:
@@ -256,7 +256,9 @@ class PlanExecutor:
         source, target = self._source(change), self._target(change)
         value = yield from source.get(change.name)  # also before a deletion: a list may lack what is there
         try:
-            if (None if value is None else self._writer.fingerprints.of_value(value)) != change.sides[1].fingerprint:
+            if (None if value is None else self._writer.fingerprints.compute_for_value(value)) != change.sides[
+                1
+            ].fingerprint:
                 raise self._operations.error(
                     ConflictError,
                     "the secret was changed by another process",

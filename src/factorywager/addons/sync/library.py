@@ -16,7 +16,7 @@ from .syncer import Syncer
 
 if TYPE_CHECKING:
     from ...api.body import SecretsBase
-    from ...api.forms import Allowed
+    from ...api.forms import SyncPermissions
 
 T = TypeVar("T")
 
@@ -34,7 +34,7 @@ class ServiceSync:
         self._prefix = prefix
         self._owner = owner
 
-    def plan(self, allowed: Allowed) -> Flow[SyncPlan]:
+    def plan(self, allowed: SyncPermissions) -> Flow[SyncPlan]:
         consent = _build_consent(allowed)
 
         def act(syncs: Syncer) -> Flow[SyncPlan]:
@@ -43,7 +43,7 @@ class ServiceSync:
 
         return self._run(act)
 
-    def apply(self, seal: str | None, allowed: Allowed) -> Flow[SyncPlan]:
+    def apply(self, seal: str | None, allowed: SyncPermissions) -> Flow[SyncPlan]:
         consent = _build_consent(allowed)
 
         def act(syncs: Syncer) -> Flow[SyncPlan]:
@@ -73,7 +73,7 @@ class ServiceSync:
             syncs.close()
 
 
-def _build_consent(allowed: Allowed) -> SyncConsent:
+def _build_consent(allowed: SyncPermissions) -> SyncConsent:
     unknown = allowed.keys() - set(SyncConsent._fields)
     if unknown:
         raise ArgumentTypeError(f"unexpected keyword argument {min(unknown)!r}")

@@ -10,8 +10,8 @@ from ...model.stored_format import StoredFormat
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...records.journal import Codec
 from ...records.reader import JournalKind
-from ...stores.vault.translate import FAILURES
-from ...system.files.private import create_private, discard
+from ...stores.vault.translate import VAULT_FILE_ERRORS
+from ...system.files.private import create_private, try_remove
 from .merging import SyncedState
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ class SyncAttempt:
 
     def __init__(self, records: JournalReader[AppliedChange], fingerprints: Fingerprints, remote_key: str) -> None:
         self._path = (
-            f"{records.directory}{os.sep}begun-{fingerprints.of('attempt', remote_key.encode())[:SHOWN_DIGITS]}"
+            f"{records.directory}{os.sep}begun-{fingerprints.compute('attempt', remote_key.encode())[:SHOWN_DIGITS]}"
         )
         self._deadline = records.terms().deadline
 
@@ -75,14 +75,14 @@ class SyncAttempt:
         text = f"{now} {'' if latest is None else latest.identity}".encode()
 
         def work() -> None:
-            discard(self._path)
-            create_private(self._path, text, FAILURES)
+            try_remove(self._path)
+            create_private(self._path, text, VAULT_FILE_ERRORS)
 
         yield Work(work, self._deadline)
 
     def end(self) -> None:
         """Clear the record once the run has ended or was reported. Synchronous, so a canceled task does it too."""
-        discard(self._path)
+        try_remove(self._path)
 
     def find_aborted_start(self, latest: Journal[AppliedChange] | None) -> int | None:
         """The beginning of a run that was interrupted before it changed anything, if there was one since ``latest``."""

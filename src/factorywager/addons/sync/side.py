@@ -21,12 +21,12 @@ from ...model import Ref, Secret
 from ...model.operation import Verb
 from ...model.secret import is_protected
 from ...operations import Operations
-from ...operations.limits import PlannedEntry, require_fit
+from ...operations.limits import PlannedEntry, require_within_limits
 from ...records.fingerprints import Fingerprints
 from ...stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, RevisesMany, revised
 from ...stores.fields import ANY_OWNER
 from ...stores.provider import is_user_store
-from ...stores.remote import LooksUpRevision, map_names
+from ...stores.remote import LooksUpRevision, request_each
 from ...stores.spelling import ignores_case, prefers_variables
 from ...stores.store import Terms
 
@@ -193,7 +193,7 @@ class SyncSide:
 
     def check_limits(self, name: str, value: Secret) -> Flow[None]:
         """Raise the error for a name or value that its store cannot hold."""
-        return require_fit(self.operations, [PlannedEntry(name, self.ref(name), value)], _advise, outcome="")
+        return require_within_limits(self.operations, [PlannedEntry(name, self.ref(name), value)], _advise, outcome="")
 
     def change(self, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         """Write a copy of a value, or delete the entry, if it is still in a known state.
@@ -204,7 +204,7 @@ class SyncSide:
         Raises:
             ConflictError: it was changed meanwhile.
         """
-        ref, after = self.ref(name), None if value is None else self._prints.of_value(value)
+        ref, after = self.ref(name), None if value is None else self._prints.compute_for_value(value)
         if (yield from self.revises()):
             verb = Verb.DELETE if value is None else Verb.SET
             revision = yield from self.operations.administer(
@@ -250,7 +250,7 @@ class SyncSide:
                     del left[key]
             else:
                 for key, (value, _) in left.items():
-                    after = None if value is None else self._prints.of_value(value)
+                    after = None if value is None else self._prints.compute_for_value(value)
                     ended[names[key]] = SideState(revisions[key], after)
                 break
         return ended
@@ -326,7 +326,7 @@ class SyncSide:
             def one(name: str) -> Flow[str | None]:
                 return cast("LooksUpRevision", store).revision(self.ref(name), known[name].revision, terms)
 
-            return map_names(names, one, terms)
+            return request_each(names, one, terms)
 
         found = yield from self.operations.administer(Verb.LIST, read_revisions, self.service)
         return {name: revision for name, revision in found.items() if revision is not None}
@@ -379,7 +379,7 @@ class SyncSide:
 
     def _make_state(self, value: Secret) -> SideState:
         """Return the state of an entry with this value, which is wiped."""
-        text = self._prints.of_value(value)
+        text = self._prints.compute_for_value(value)
         try:
             if is_protected(value):
                 return ProtectedState(text, unreadable=True)
@@ -392,7 +392,7 @@ class SyncSide:
         if value is None:
             return None
         try:
-            return self._prints.of_value(value)
+            return self._prints.compute_for_value(value)
         finally:
             value.wipe()
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from ...model.ref import entry_name, is_variable
+from ...model.ref import looks_like_variable, variable_to_entry_name
 from .merging import EntryChange, SyncAction, SyncConsent, SyncedState
 from .side import ABSENT, SideNames
 
@@ -47,7 +47,9 @@ def pair_spellings(
 ) -> MatchedSpellings:
     """Decide which keys of the two sides are the same secret."""
     declared = {*project.labels, *project.labels.values()}
-    seen = {entry_name(name): name for name in (*here.names, *there.names, *known) if is_variable(name)}
+    seen = {
+        variable_to_entry_name(name): name for name in (*here.names, *there.names, *known) if looks_like_variable(name)
+    }
     undeclared = {entry: name for entry, name in seen.items() if entry != name and declared.isdisjoint((entry, name))}
     keys: tuple[dict[str, str], dict[str, str]] = ({}, {})
     duplicates, labels, base = {}, {**project.labels}, {**known}
@@ -80,7 +82,12 @@ def _find_keys(side: SideNames, entry: str, variable: str) -> list[str]:
 
 def translate_consent(consent: SyncConsent, labels: Mapping[str, str], names: Collection[str]) -> SyncConsent:
     """Return the consent with the user's variable or entry names converted to the merge's names."""
-    aliases = {alias: name for name, label in labels.items() if name in names for alias in (label, entry_name(label))}
+    aliases = {
+        alias: name
+        for name, label in labels.items()
+        if name in names
+        for alias in (label, variable_to_entry_name(label))
+    }
 
     def translate(user_names: Collection[str]) -> list[str]:
         return [name if name in names else aliases.get(name, name) for name in user_names]

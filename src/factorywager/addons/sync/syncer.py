@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 from ...errors import ConflictError, FactoryWagerError, NotFoundError, StoreError
 from ...flow import Flow
 from ...model import Ref
-from ...model.ref import SYNCS
+from ...model.ref import SYNCS_SERVICE
 from ...operations import Operations
 from ...project.known_copies import forget_copy
 from ...project.team_copies import EntryPair, TeamCopies
@@ -158,7 +158,7 @@ class Syncer:
         try:
             yield from writer.ensure_vault()
             journals = yield from writer.drop_expired(self._now)
-            attempt = SyncAttempt(writer.records, writer.fingerprints, self.pairing.key)
+            attempt = SyncAttempt(writer.reader, writer.fingerprints, self.pairing.key)
             yield from attempt.begin(self._latest(journals), self._now)
             for journal in journals:
                 if journal.items[0].pairing == self.pairing.key and journal.stage is Stage.UNDOING:
@@ -166,9 +166,9 @@ class Syncer:
                         "the last `fw store sync --undo` was interrupted",
                         hint="run `fw store sync --undo` again to finish it",
                     )
-                if journal.unfinished:  # what it did not do is planned again
+                if journal.is_unfinished:  # what it did not do is planned again
                     yield from writer.set_stage(journal, Stage.DONE)
-            base = SyncBase(writer.records, self.pairing.key)
+            base = SyncBase(writer.reader, self.pairing.key)
             plan, comparison = yield from self._plan(writer.fingerprints, base, consent, chosen)
             if seal is not None and seal != plan.seal:
                 raise ConflictError(
@@ -203,13 +203,13 @@ class Syncer:
         writer = yield from (yield from self._open_reader()).open_writer()
         try:
             latest = self._latest((yield from writer.journals()))
-            attempt = SyncAttempt(writer.records, writer.fingerprints, self.pairing.key)
+            attempt = SyncAttempt(writer.reader, writer.fingerprints, self.pairing.key)
             aborted_at = attempt.find_aborted_start(latest)
             attempt.end()
             _require_undoable(latest, aborted_at)
             assert latest is not None
             journal = yield from writer.set_stage(latest, Stage.UNDOING)
-            base = SyncBase(writer.records, self.pairing.key)
+            base = SyncBase(writer.reader, self.pairing.key)
             sides = self._sides(writer.fingerprints)
             comparison = yield from self._compare(base, *sides, journal.items)
             yield from _record_run_start(base, comparison, {item.name for item in journal.items})
@@ -297,7 +297,7 @@ class Syncer:
             known = compared = {**known} | (yield from self._find_equal_since(comparison, here, there))
             comparison = comparison._replace(known=known)
         found = merge(local_states, remote_states, compared)
-        seal = fingerprints.of("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
+        seal = fingerprints.compute("plan", dumps([self.pairing, found, consent.as_json]).encode())[:32]
         consent = translate_consent(consent, self._spellings.labels, {change.name for change in found})
         times = (
             ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
@@ -359,7 +359,7 @@ class Syncer:
             journals = yield from records.journals()
         finally:
             records.close()
-        rotated = [journal.items[0] for journal in journals if journal.unfinished]
+        rotated = [journal.items[0] for journal in journals if journal.is_unfinished]
         return {name for each in rotated if each.service == self.pairing.here for name in each.names}
 
     # --- applying ---------------------------------------------------------------------------------
@@ -387,7 +387,7 @@ class Syncer:
     def _sides(self, fingerprints: Fingerprints) -> tuple[SyncSide, SyncSide]:
         remote = self.pairing
         # a copy of the records has the same name for it, and other records have another
-        marked = Ref(SYNCS, f"{remote.key}/{fingerprints.of('mark', remote.key.encode())[:SHOWN_DIGITS]}")
+        marked = Ref(SYNCS_SERVICE, f"{remote.key}/{fingerprints.compute('mark', remote.key.encode())[:SHOWN_DIGITS]}")
         return (
             SyncSide(self._operations, remote.here, fingerprints, marked=marked),
             SyncSide(self._other, remote.there, fingerprints, remote.prefix, marked if remote.pushes else None),

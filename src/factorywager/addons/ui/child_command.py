@@ -15,7 +15,7 @@ from typing import Final
 
 from ...model.settings import INTERACTIVE
 from ...system.processes import IMPORT_PATH, Command
-from ...system.start import StartedProcess, start
+from ...system.start import StartedProcess, start_process
 
 _CHUNK: Final = 1 << 16
 _MAX_OUTPUT_BYTES: Final = 1 << 24  # bytes of standard output that are kept
@@ -64,7 +64,7 @@ class ChildCommand:
         stdin_reader, stdin_writer = os.pipe()
         stdout_reader, stdout_writer = os.pipe()
         try:
-            self._process = start(
+            self._process = start_process(
                 Command(build_fw_argv(self._words), self._environment), stdin_reader, stdout_writer, terminal
             )
         finally:

@@ -274,7 +274,7 @@ def parse_command(words: str) -> tuple[str, CommonOptions]:
 def prints_values(command: str, options: CommonOptions) -> bool:
     """Whether a command's output has a value in it."""
     if command in ("get", "get-token", "get-db", "otp"):
-        return not getattr(options, "copies", False)
+        return not getattr(options, "uses_clipboard", False)
     return command in ("export", "inject") or bool(getattr(options, "show", False))
 
 

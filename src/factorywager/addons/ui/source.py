@@ -17,9 +17,9 @@ from ...cli.reader import parse_options, split_command_line
 from ...cli.registry import load
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
-from ...model.home import default_home, state_directory
+from ...model.home import default_vault_directory, state_directory
 from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
-from ...stores.team.file import FILE
+from ...stores.team.file import TEAM_FILE_NAME
 from ..diagnostics.overview.current import create_overview_builder
 from ..diagnostics.overview.details import EntryDetails, read_entry_details
 from ..diagnostics.overview.overview import Overview
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ...model import Ref
     from ...stores.abilities import Watch
 
-_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT, FILE)
+_FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT, TEAM_FILE_NAME)
 
 
 class OverviewSource:
@@ -153,7 +153,7 @@ def stat_watched_files() -> tuple[object, ...]:
     """Return a value that changes with the overview's files: the manifest, audit log and rejected requests."""
     paths = [os.path.join(os.getcwd(), name) for name in _FILES]
     with suppress(FactoryWagerError):
-        paths.append(os.path.join(default_home(), "audit", "state"))
+        paths.append(os.path.join(default_vault_directory(), "audit", "state"))
     state = state_directory()
     with suppress(OSError):
         uses = os.path.join(state or "", "uses")

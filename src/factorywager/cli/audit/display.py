@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ..session import Session
 
 _LOOKUPS: Final = frozenset({Verb.EXISTS.name, Verb.LIST.name})
-_MAX_OWN_NAME: Final = 20  # characters
+_MAX_INTERNAL_NAME_LENGTH: Final = 20  # characters
 _WIDE: Final = 120  # columns from which a row has room for three names
 
 
@@ -30,10 +30,10 @@ def format_verdict_lines(clauses: Iterable[str]) -> list[str]:
 
 def is_routine(event: AuditEvent) -> bool:
     """Whether a successful operation only looked up names, or was an audit command's read of the log's key."""
-    return is_own_read(event) or (not event.failed and event.record.op in _LOOKUPS)
+    return is_audit_key_read(event) or (not event.failed and event.record.op in _LOOKUPS)
 
 
-def is_own_read(event: AuditEvent) -> bool:
+def is_audit_key_read(event: AuditEvent) -> bool:
     """Whether an audit command successfully read the log's key.
 
     A record's reason decides nothing here, because any caller can set it with ``--reason``.
@@ -49,7 +49,10 @@ def label_entries(session: Session, event: AuditEvent, pattern: str | None = Non
     refs = sorted(event.refs, key=lambda ref: pattern is not None and not match_name(session, pattern, ref))
     names = [(find_variable(session, ref) or ref.name) if event.service else str(ref) for ref in refs]
     if is_reserved(event.service):  # most of these names are hashes, as wide as the terminal
-        names = [name if len(name) <= _MAX_OWN_NAME else f"{name[:_MAX_OWN_NAME]}..." for name in names]
+        names = [
+            name if len(name) <= _MAX_INTERNAL_NAME_LENGTH else f"{name[:_MAX_INTERNAL_NAME_LENGTH]}..."
+            for name in names
+        ]
     text = join_first(names, 3 if terminal_width() >= _WIDE else 1)
     manifest = find_manifest(session)
     is_implied = not event.service or (manifest is not None and event.service == manifest.service)

@@ -12,7 +12,7 @@ class Completion(TypedDict):
     script: str
 
 
-class Program(TypedDict):
+class VersionInfo(TypedDict):
     version: str
     python: str
     platform: str

@@ -15,7 +15,7 @@ from ..session import Session
 
 if TYPE_CHECKING:
     from ...model.build import Build
-    from .documents import Program
+    from .documents import VersionInfo
 
 _GIT_TIMEOUT: Final = 10  # seconds
 
@@ -24,11 +24,11 @@ class Options(CommonOptions):
     pass
 
 
-def run(session: Session, options: Options) -> Result[Program]:
+def run(session: Session, options: Options) -> Result[VersionInfo]:
     from ...model.build import find_build
 
     build = find_build(package_path[0], _run_git)
-    document: Program = {
+    document: VersionInfo = {
         "version": __version__,
         "python": format_python_version(),
         "platform": sys.platform,

@@ -11,37 +11,37 @@ from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Final
 
 from ...model.named_tuple import NamedTuple
-from ...system.files.descriptor import fill_standard_descriptor, read_from
+from ...system.files.descriptor import fill_standard_descriptor, reopen_for_reading
 from ...system.files.reading import read_regular_file
 from ...system.proc_stat import read_proc_stat
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 # Variables that the interpreter, the C library or OpenSSL reads once.  HOME leads to the user's own packages.
-READ_AT_START: Final = (
+STARTUP_ENV_PREFIXES: Final = (
     *(b"PYTHON", b"LC_", b"LANG", b"LD_", b"MALLOC_", b"GLIBC_", b"OPENSSL_"),
     *(b"GCONV_PATH=", b"LOCPATH=", b"TZ=", b"HOME="),
 )
 
 _MAX_PROC_FILE_SIZE: Final = 1 << 23  # bytes; the arguments and the environment have 6 MiB at most (execve(2))
 _PEER_PIDFD: Final = 77  # SO_PEERPIDFD of asm-generic/socket.h, since Linux 6.5
-_STATUS: Final = ("Uid", "Gid", "Groups", "Cap", "NoNewPrivs", "Seccomp")
+_STATUS_FIELDS: Final = ("Uid", "Gid", "Groups", "Cap", "NoNewPrivs", "Seccomp")
 _NAMESPACES: Final = ("cgroup", "ipc", "mnt", "net", "pid", "time", "user", "uts")
 _FILES: Final = ("attr/current", "limits")  # the first is the label of SELinux or AppArmor
 _TERMINALS: Final = ("/dev/pts/", "/dev/tty")
-_QUESTION: Final = "/memfd:question"  # where client.c puts what a tool asks
+_HELPER_STDIN_PREFIX: Final = "/memfd:question"  # where client.c puts what a tool asks
 
 
 class ClientProcess(NamedTuple):
     """The process that connected to the daemon.
 
     Attributes:
-        parent: its parent's PID.
-        line: the path that it was started with, followed by its arguments.
+        parent_pid: its parent's PID.
+        argv: the path that it was started with, followed by its arguments.
     """
 
-    parent: int
-    line: list[str]
+    parent_pid: int
+    argv: list[str]
 
 
 def read_proc_file(path: str) -> bytes:
@@ -66,8 +66,8 @@ def read_context(process: str) -> tuple[Any, ...]:
     """
     root = os.stat(f"{process}/root")
     return (
-        sorted(each for each in read_environ(process) if each.startswith(READ_AT_START)),
-        [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS)],
+        sorted(each for each in read_environ(process) if each.startswith(STARTUP_ENV_PREFIXES)),
+        [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS_FIELDS)],
         (root.st_dev, root.st_ino),
         [os.stat(f"{process}/ns/{name}").st_ino for name in _NAMESPACES],
         [_read_if_present(f"{process}/{name}") for name in _FILES],
@@ -108,8 +108,8 @@ def adopt_client_context(connection: socket.socket, server_context: tuple[Any, .
         target = os.readlink(path)
         os.close(number)
         fill_standard_descriptor(number, path if target.startswith(_TERMINALS) else os.devnull)
-        if target.startswith(_QUESTION):
-            read_from(path, number)
+        if target.startswith(_HELPER_STDIN_PREFIX):
+            reopen_for_reading(path, number)
     coerced = os.environb.get(b"LC_CTYPE")  # which the interpreter may have set (PEP 538)
     os.environ.clear()
     for each in read_environ(proc_directory):

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from ...flow import Deadline, Flow
 from ..command_session import CommandSession
-from ..main import run_line
+from ..main import run_command_line
 from ..output import Output, make_write_error, set_color_mode
 from ..reader import parse_options, split_command_line
 from ..registry import load
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 def run_after_wait(spent: float, argv: Sequence[str], output: Output, ends_process: bool) -> int:
     """Run a command whose time limit includes the ``spent`` seconds that the client has waited."""
-    return run_line(argv, output, ends_process, partial(_DelayedSession, spent))
+    return run_command_line(argv, output, ends_process, partial(_DelayedSession, spent))
 
 
 def report_write_error(number: int, argv: Sequence[str], output: Output, ends_process: bool) -> NoReturn:

@@ -19,14 +19,14 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from ...errors import FactoryWagerError
 from ...stores.secret_service.connection import KeyringConnection
 from ...system.files.lock import FileLock
-from ...system.files.private import make_directory
+from ...system.files.private import make_private_directory
 from ...system.keyctl import join_new_session_keyring
 from ...system.libc import create_memory_file, end_with_parent
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 from ...stores.secret_service.handover import PathHandover  # noqa: E402
-from .caller import READ_AT_START, read_context, read_environ  # noqa: E402
+from .caller import STARTUP_ENV_PREFIXES, read_context, read_environ  # noqa: E402
 from .worker import ANSWERED, REJECTED, handle_client  # noqa: E402
 
 IDLE_TIMEOUT: Final = 600.0  # seconds without an answer
@@ -39,7 +39,7 @@ _PRELOADED: Final = sys.stdlib_module_names | {"factorywager", "apsw", "cryptogr
 
 _POPULATE_READ: Final = 22  # asm-generic/mman-common.h, since Linux 5.14
 _POPULATE_WRITE: Final = 23
-_STEP: Final = 1 << 19  # bytes that are copied between two checks for a caller
+_PREFAULT_CHUNK_SIZE: Final = 1 << 19  # bytes that are copied between two checks for a caller
 
 
 def serve(path: str, idle: float = IDLE_TIMEOUT) -> None:
@@ -50,7 +50,7 @@ def serve(path: str, idle: float = IDLE_TIMEOUT) -> None:
     """
     _drop_environment()
     try:
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
         lock = FileLock(f"{path}.lock")
         if not lock.try_acquire():
             return
@@ -79,7 +79,7 @@ def _is_same_file(path: str, known: os.stat_result) -> bool:
 def _drop_environment() -> None:
     """Re-execute with a minimal environment, because the first client's variables may contain secrets."""
     variables = read_environ("/proc/self")
-    kept = [each for each in variables if each.startswith(READ_AT_START)]
+    kept = [each for each in variables if each.startswith(STARTUP_ENV_PREFIXES)]
     if kept != variables:
         argv = [sys.executable, *sys.orig_argv[1:]]
         os.execve(sys.executable, argv, dict(each.split(b"=", 1) for each in kept))  # noqa: S606 - ourselves
@@ -89,7 +89,7 @@ def _listen(listening: socket.socket, idle: float, is_reachable: Callable[[], bo
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends a worker, whatever the first caller ignored
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # the kernel collects the workers
-    server_context, proof, installed = read_context("/proc/self"), _create_proof(), _read_install_times()
+    server_context, proof, installed = read_context("/proc/self"), _create_ptrace_proof(), _read_install_times()
     reports, report_writer = os.pipe()
     os.set_blocking(reports, False)
     os.set_blocking(report_writer, False)
@@ -145,13 +145,13 @@ def _prefault_memory(has_caller: Callable[[], bool]) -> None:
             span, access = line.split(maxsplit=2)[:2]
             start, end = (int(each, 16) for each in span.split("-"))
             advice = _POPULATE_WRITE if "w" in access else _POPULATE_READ
-            for at in range(start, end, _STEP):
+            for at in range(start, end, _PREFAULT_CHUNK_SIZE):
                 if has_caller():
                     return
-                advise(ctypes.c_size_t(at), ctypes.c_size_t(min(_STEP, end - at)), advice)
+                advise(ctypes.c_size_t(at), ctypes.c_size_t(min(_PREFAULT_CHUNK_SIZE, end - at)), advice)
 
 
-def _create_proof() -> bytes:
+def _create_ptrace_proof() -> bytes:
     """Return the name that /proc shows for our stdin. Only a process with ptrace(2) access to this one can read it."""
     os.dup2(create_memory_file(os.urandom(16).hex()), 0)
     return os.fsencode(os.readlink("/proc/self/fd/0"))

@@ -19,14 +19,14 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 from ...errors import StoreError
 from ...flow import Flow
 from ...middleware.stack import CallNext, OperationContext
-from ...model.home import default_home, state_directory
+from ...model.home import default_vault_directory, state_directory
 from ...model.operation import Operation
 from ...stores.secret_service.connection import KeyringConnection
-from ...system.files.descriptor import WRITING
+from ...system.files.descriptor import WRITE_ACCESS_MASK
 from ...system.launch import Program, list_candidate_paths
 from ...system.libc import disable_core_dumps
 from ..command_session import CommandSession
-from ..main import run_line
+from ..main import run_command_line
 from ..output import STDERR, STDOUT, Output
 from .plain import HELPERS
 
@@ -48,7 +48,7 @@ _TIMEOUT: Final = 5  # seconds; SIGALRM ends what takes longer
 _FRAME_HEADER: Final = struct.Struct("@II")  # kind, and size or exit status
 _STATUS, _ARGUMENTS, _VARIABLES = 0, 3, 4
 
-_HARMLESS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
+_ALLOWED_AUDIT_EVENTS: Final = ("os.listdir", "os.scandir", "os.putenv", "os.unsetenv", "os.getxattr")
 _PLUGINS: Final = "factorywager.stores.plugins"  # every installed provider is loaded through it
 
 
@@ -69,7 +69,7 @@ def handle_client(connection: socket.socket, server_context: tuple[Any, ...], pr
         return
 
     def report() -> None:
-        _hand_over_paths()
+        _save_keyring_paths()
         os.write(reports, f"{ANSWERED} {' '.join(sys.modules.keys() - known)}\n".encode())
 
     _ClientOutput(connection, report).run_command(caller)
@@ -78,14 +78,14 @@ def handle_client(connection: socket.socket, server_context: tuple[Any, ...], pr
 def exit_worker() -> NoReturn:
     """Exit this worker, and leave the rest to the client."""
     try:
-        _hand_over_paths()
+        _save_keyring_paths()
     finally:
         os._exit(0)
 
 
-def _hand_over_paths() -> None:
+def _save_keyring_paths() -> None:
     if KeyringConnection.handover is not None:
-        KeyringConnection.handover.hand_over()
+        KeyringConnection.handover.pass_to_next_process()
 
 
 class _ClientOutput(Output):
@@ -102,13 +102,13 @@ class _ClientOutput(Output):
 
     def run_command(self, caller: ClientProcess) -> None:
         """Run the caller's command."""
-        if os.path.exists(f"{default_home()}{os.sep}audit"):
+        if os.path.exists(f"{default_vault_directory()}{os.sep}audit"):
             exit_worker()  # a record names the process that has read a value
-        sys.argv = caller.line
+        sys.argv = caller.argv
         sys.stderr = _ClientStderr(self)
         sys.addaudithook(partial(_audit_hook, f"{state_directory()}{os.sep}hook"))
-        words = HELPERS.get(os.path.basename(caller.line[0]), ())
-        status = run_line([*words, *caller.line[1:]], self, True, partial(_ReadOnlySession, caller.parent))
+        words = HELPERS.get(os.path.basename(caller.argv[0]), ())
+        status = run_command_line([*words, *caller.argv[1:]], self, True, partial(_ReadOnlySession, caller.parent_pid))
         self.report()
         self._connection.sendall(_FRAME_HEADER.pack(_STATUS, status))
 
@@ -126,10 +126,10 @@ class _ClientStderr:
     encoding = sys.stderr.encoding
 
     def __init__(self, client_output: _ClientOutput) -> None:
-        self._answer = client_output
+        self._client_output = client_output
 
     def write(self, text: str) -> None:
-        self._answer.send(STDERR, text.encode(self.encoding, "backslashreplace"))
+        self._client_output.send(STDERR, text.encode(self.encoding, "backslashreplace"))
 
     def flush(self) -> None:
         pass
@@ -161,7 +161,7 @@ class _ReadOnlySession(CommandSession):
     ) -> None:
         super().__init__(command, options, output, ends_process=ends_process)
         self._parent = parent
-        self._answer = output
+        self._client_output = output
 
     @property
     def parent_pid(self) -> int:
@@ -185,9 +185,9 @@ class _ReadOnlySession(CommandSession):
         )
         if found is None:
             exit_worker()
-        self._answer.report()
-        self._answer.send(_ARGUMENTS, b"".join(each + b"\0" for each in (found, *program.argv)))
-        self._answer.send(_VARIABLES, b"".join(b"%b=%b\0" % each for each in program.environment.items()))
+        self._client_output.report()
+        self._client_output.send(_ARGUMENTS, b"".join(each + b"\0" for each in (found, *program.argv)))
+        self._client_output.send(_VARIABLES, b"".join(b"%b=%b\0" % each for each in program.environment.items()))
         exit_worker()
 
 
@@ -200,11 +200,11 @@ def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> 
     if event == "import":  # a plugin may keep state, or have effects that no audit event shows
         harmless = arguments[0] != _PLUGINS
     elif event == "open":
-        harmless = not arguments[2] & WRITING and _is_rereadable(arguments[0])
+        harmless = not arguments[2] & WRITE_ACCESS_MASK and _is_rereadable(arguments[0])
     elif event == "socket.connect":  # a server answers late, and may be out of the caller's reach
         harmless = arguments[0].family == socket.AF_UNIX
     else:
-        harmless = event in _HARMLESS or not event.startswith(("os.", "subprocess."))
+        harmless = event in _ALLOWED_AUDIT_EVENTS or not event.startswith(("os.", "subprocess."))
     if not harmless and not any(str(each).startswith(hook_directory) for each in arguments):
         exit_worker()
 

@@ -15,7 +15,7 @@ from ..session import Session
 from ..times import format_iso, format_local
 
 if TYPE_CHECKING:
-    from ..documents import Restored, Version
+    from ..documents import RestoreResult, Version
 
 
 def find_latest_two_versions(session: Session, ref: Ref) -> tuple[int, int]:
@@ -56,7 +56,7 @@ def list_versions(session: Session, name: str) -> Result[list[Version]]:
     )
 
 
-def restore_version(session: Session, options: DryRunOptions, name: str, version: int | None) -> Result[Restored]:
+def restore_version(session: Session, options: DryRunOptions, name: str, version: int | None) -> Result[RestoreResult]:
     """Restore a version of a secret; by default, the previous one."""
     ref = resolve_for_changing(session, name)
     number = find_latest_two_versions(session, ref)[0] if version is None else version
@@ -70,5 +70,6 @@ def restore_version(session: Session, options: DryRunOptions, name: str, version
             "restored": None if options.dry_run else number,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('restored', 'restore').capitalize()} version {number} of {label_secret(session, ref)}.",
+        note=f"{options.past_or_would('restored', 'restore').capitalize()} version {number} "
+        f"of {label_secret(session, ref)}.",
     )

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -32,8 +32,10 @@ def use_shared_service(session: Session, problem: FactoryWagerError, names: Sequ
 
 
 def _is_only_in(session: Session, service: str, names: Sequence[str]) -> bool:
-    spellings = set(map(entry_name, names))
+    spellings = set(map(variable_to_entry_name, names))
     with suppress(FactoryWagerError):  # the manifest's problem is the one to report
-        alike = [info for info in session.run(session.operations.list()) if entry_name(info.name) in spellings]
+        alike = [
+            info for info in session.run(session.operations.list()) if variable_to_entry_name(info.name) in spellings
+        ]
         return any(info.name in names for info in alike) and all(info.service == service for info in alike)
     return False

@@ -51,7 +51,7 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
 
     project = current.project(session)
     project.require_checked_out()
-    files = [read_manifest_file(path) for path in project.present if path.endswith(".toml")]
+    files = [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
     file = next(
         (each for each in files if variable in _read_table(each.text, each.parent_tables).get("secrets", {})), None
     )

@@ -38,7 +38,7 @@ def read_sheet_file(session: Session, text: str, label: str) -> list[PrivateKey]
         problem = draft.problem.format(f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
         if not keys:
             raise ArgumentValueError(problem, hint=f"compare {label} with the printed sheet")
-        if draft.entered is None:
+        if draft.entered_count is None:
             session.output.warning(f"{label}: {problem}")
     if not (keys or sheets):
         raise ArgumentValueError(
@@ -88,7 +88,7 @@ class _SheetPrompt:
         """Read one line, or everything that is pasted at once."""
         question = "Recovery sheet words"
         if self._partial is not None:
-            question = f"Next words ({self._partial.entered} of {SHEET_LENGTH} entered)"
+            question = f"Next words ({self._partial.entered_count} of {SHEET_LENGTH} entered)"
         elif self.sheets and self._rejected is None:
             question = f"Words from another sheet ({self._count_needed()} more needed)"
         try:
@@ -115,7 +115,7 @@ class _SheetPrompt:
             sheets = sheets[len(earlier) :]
         for sheet in sheets:
             self._add(sheet)
-        self._partial = draft if draft is not None and draft.entered is not None else None
+        self._partial = draft if draft is not None and draft.entered_count is not None else None
         if self._partial is None and (sheets or draft):
             self._text = ""
             if draft is not None and not self.is_complete:
@@ -134,8 +134,8 @@ class _SheetPrompt:
         self._rejected, self._failures = draft, self._failures + 1
         if self._failures == _MAX_TRIES:
             raise ArgumentValueError(draft.problem.format(name))
-        fix = "" if draft.wrong is None else f"`{draft.wrong + 1} WORD` to correct it, or "
+        fix = "" if draft.wrong_index is None else f"`{draft.wrong_index + 1} WORD` to correct it, or "
         self._session.output.warning(f"{draft.problem.format(name)}; type {fix}the whole sheet again")
 
     def _count_needed(self) -> int:
-        return next(iter(self.sheets.values())).needed - len(self.sheets)
+        return next(iter(self.sheets.values())).threshold - len(self.sheets)

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from unicodedata import normalize
 
 from .sheet_words import WORDS
-from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, is_valid, locate_error
+from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, has_valid_checksum, locate_error
 
 _VALUES: Final = {word[:4]: value for value, word in enumerate(WORDS)}  # four letters identify a word
 _THIRD_WORD_VALUE: Final = 0  # the third word of every sheet is the first of the list: there is only one group
@@ -30,13 +30,13 @@ class SheetWord(NamedTuple):
     """A word of the text.
 
     Attributes:
-        at: its position among all words.
+        position: its position among all words.
         value: its index in the word list; ``None`` if it is not in the list.
         number: the number that is written before it, if any.
         is_prose: whether its line is a title or a sentence.
     """
 
-    at: int
+    position: int
     value: int | None
     number: int | None
     is_prose: bool
@@ -48,15 +48,15 @@ class SheetDraft(NamedTuple):
     Attributes:
         values: in the order of the sheet; ``None`` for a word that is missing or not in the list.
         problem: what is wrong, with ``{}`` for the name of the sheet.
-        wrong: the index of the first word that is known to be wrong.
-        entered: the number of words, if the only known problem is that there are too few.
+        wrong_index: the index of the first word that is known to be wrong.
+        entered_count: the number of words, if the only known problem is that there are too few.
         ordinal: which sheet of the text it is, from 1.
     """
 
     values: Sequence[int | None]
     problem: str
-    wrong: int | None = None
-    entered: int | None = None
+    wrong_index: int | None = None
+    entered_count: int | None = None
     ordinal: int = 1
 
 
@@ -93,7 +93,11 @@ def find_sheets(text: str) -> tuple[list[Sheet], SheetDraft | None]:
     used: set[SheetWord] = set()
 
     def take(reading: list[SheetWord]) -> None:
-        if len(reading) == SHEET_LENGTH and used.isdisjoint(reading) and is_valid([word.value for word in reading]):
+        if (
+            len(reading) == SHEET_LENGTH
+            and used.isdisjoint(reading)
+            and has_valid_checksum([word.value for word in reading])
+        ):
             valid.append(reading)
             used.update(reading)
 
@@ -104,13 +108,13 @@ def find_sheets(text: str) -> tuple[list[Sheet], SheetDraft | None]:
                     take([candidates[start + at] for at in order])
     for group in _group_by_number([word for word in words if word not in used]):
         take([group[number] for number in sorted(group)])
-    spans = [range(min(reading).at, max(reading).at + 1) for reading in valid]
-    rest = [word for word in words if not word.is_prose and not any(word.at in span for span in spans)]
+    spans = [range(min(reading).position, max(reading).position + 1) for reading in valid]
+    rest = [word for word in words if not word.is_prose and not any(word.position in span for span in spans)]
     sheets = [decode_sheet([word.value or 0 for word in reading]) for reading in sorted(valid)]
     listed = [word for word in rest if word.value is not None]
     if len(listed) < (COLUMNS if sheets else 1):  # a title
         return sheets, None
-    middle = listed[: SHEET_LENGTH // 2][-1].at
+    middle = listed[: SHEET_LENGTH // 2][-1].position
     return sheets, _read_draft(rest)._replace(ordinal=1 + sum(span.start < middle for span in spans))
 
 
@@ -121,13 +125,18 @@ def correct_draft(draft: SheetDraft, text: str) -> SheetDraft | Sheet | None:
         ``None`` if the text is not a correction, or changes nothing.
     """
     words, values = split_words(text), list(draft.values)
-    if len(words) == 1 and words[0].number is None and draft.wrong is not None and words[0].value not in values[:1]:
-        words = [words[0]._replace(number=draft.wrong + 1)]
+    if (
+        len(words) == 1
+        and words[0].number is None
+        and draft.wrong_index is not None
+        and words[0].value not in values[:1]
+    ):
+        words = [words[0]._replace(number=draft.wrong_index + 1)]
     if len(values) != SHEET_LENGTH or not all(word.number for word in words):
         return None
     for word in words:
         values[(word.number or 0) - 1] = word.value
-    if is_valid(values):
+    if has_valid_checksum(values):
         return decode_sheet([value or 0 for value in values])
     return None if values == list(draft.values) or len(words) > 1 else _explain(values)
 
@@ -173,7 +182,7 @@ def _read_draft(words: Sequence[SheetWord]) -> SheetDraft:
         start = values.index(_THIRD_WORD_VALUE, 2) - 2
     values = values[start : start + SHEET_LENGTH]
     if len(values) < SHEET_LENGTH:
-        return SheetDraft(values, f"{{}} has only {len(values)} of its {SHEET_LENGTH} words", entered=len(values))
+        return SheetDraft(values, f"{{}} has only {len(values)} of its {SHEET_LENGTH} words", entered_count=len(values))
     return _explain(values)
 
 
@@ -197,7 +206,7 @@ def _find_misplaced_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
                 )
     if len(values) > SHEET_LENGTH:
         for at in reversed(range(1, SHEET_LENGTH)):
-            if is_valid([*values[:at], *values[at + 1 : SHEET_LENGTH + 1]]):
+            if has_valid_checksum([*values[:at], *values[at + 1 : SHEET_LENGTH + 1]]):
                 yield SheetDraft(values[: SHEET_LENGTH + 1], f"{{}} has an extra word after word {at}")
 
 
@@ -210,7 +219,7 @@ def _explain(values: Sequence[int | None]) -> SheetDraft:
     if (wrong := locate_error(values)) is not None:
         return SheetDraft(values, f"word {wrong + 1} of {{}} is wrong", wrong)
     for at in range(SHEET_LENGTH - 1):
-        if is_valid([*values[:at], values[at + 1], values[at], *values[at + 2 :]]):
+        if has_valid_checksum([*values[:at], values[at + 1], values[at], *values[at + 2 :]]):
             return SheetDraft(values, f"{_name_words([at, at + 1])} of {{}} are swapped")
     return SheetDraft(values, "more than one word of {} is wrong")
 

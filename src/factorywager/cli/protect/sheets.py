@@ -45,19 +45,19 @@ class Sheet(NamedTuple):
         identifier: random, the same on all sheets of a secret.
         exponent: SLIP-0039's iteration exponent, which slows passphrase guessing. Our sheets have no passphrase.
         number: of the sheet, from 0 on.
-        needed: how many sheets are enough.
+        threshold: how many sheets are enough.
     """
 
     identifier: int
     exponent: int
     number: int
-    needed: int
+    threshold: int
     value: bytes
 
     @property
     def words(self) -> list[str]:
         """Twenty words."""
-        packed = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.needed - 1
+        packed = ((self.identifier << 1 | 1) << 4 | self.exponent) << 20 | self.number << 4 | self.threshold - 1
         packed = packed << _VALUE_BITS | int.from_bytes(self.value)
         data = [packed >> _BITS * at & 1023 for at in reversed(range(SHEET_LENGTH - _CHECKSUM_WORDS))]
         check = _polymod([*_CUSTOMIZATION, *data, *[0] * _CHECKSUM_WORDS]) ^ 1
@@ -89,15 +89,15 @@ def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
         AuthenticationError: more sheets are needed, or these are of different secrets.
     """
     first, *others = sheets
-    if any(each[:2] != first[:2] or each.needed != first.needed for each in others):
+    if any(each[:2] != first[:2] or each.threshold != first.threshold for each in others):
         raise _mismatched_sheets_error()
     value = first.value
-    if first.needed > 1:
+    if first.threshold > 1:
         shares = {each.number: each.value for each in (first, *others)}
-        if (missing := first.needed - len(shares)) > 0:
+        if (missing := first.threshold - len(shares)) > 0:
             raise AuthenticationError(
                 f"{missing} more recovery {'sheet is' if missing == 1 else 'sheets are'} needed",
-                hint=f"provide any {first.needed} different sheets from the set",
+                hint=f"provide any {first.threshold} different sheets from the set",
             )
         value, digest = _interpolate(_SECRET, shares), _interpolate(_DIGEST, shares)
         if digest[:_DIGEST_BYTES] != _digest(digest[_DIGEST_BYTES:], value):
@@ -111,7 +111,7 @@ def _mismatched_sheets_error() -> AuthenticationError:
     )
 
 
-def is_valid(values: Sequence[int | None]) -> bool:
+def has_valid_checksum(values: Sequence[int | None]) -> bool:
     """Return whether twenty words, given as indexes into the word list, have the right checksum."""
     return None not in values and not _compute_error(values)
 
@@ -248,7 +248,7 @@ def format_words(sheet: Sheet) -> list[str]:
 def _format_sheet(key: PrivateKey, sheet: Sheet, count: int) -> str:
     title = f"FactoryWager recovery sheet, {date.today():%Y-%m-%d}"
     if count > 1:
-        title += f" ({sheet.number + 1} of {count}; you need any {sheet.needed} of them)"
+        title += f" ({sheet.number + 1} of {count}; you need any {sheet.threshold} of them)"
     end = ["These words decrypt backups made with this public key:", str(key.public)]
     end += ["", "To restore a backup, run: fw store restore FILE"]
     if count == 1:

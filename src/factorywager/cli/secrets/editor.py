@@ -60,7 +60,7 @@ class Editor:
 
     Attributes:
         program: the editor's command, without its arguments.
-        was_quick: whether it last exited too soon for anyone to have edited, as editors do that detach.
+        exited_immediately: whether it last exited too soon for anyone to have edited, as editors do that detach.
 
     Raises:
         PlatformError: this system has no folder in memory.
@@ -76,7 +76,7 @@ class Editor:
         except ValueError:
             raise ArgumentValueError("EDITOR contains an unclosed quote") from None
         self._environment = environment
-        self.program, self.was_quick = self._words[0], False
+        self.program, self.exited_immediately = self._words[0], False
         if os.name != "nt" and _NEEDS_SHELL.search(line) and not os.path.isfile(line):
             word = next((each for each in self._words if not _ASSIGNMENT.match(each)), line)
             self.program = os.path.expanduser(os.path.expandvars(word))
@@ -107,7 +107,7 @@ class Editor:
             status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
         except NotStartedError as error:
             raise PlatformError(str(error), hint="set VISUAL or EDITOR to your editor's command") from None
-        self.was_quick = monotonic() - started < _MIN_EDIT_DURATION
+        self.exited_immediately = monotonic() - started < _MIN_EDIT_DURATION
         if status:
             raise PlatformError(f"{self.program} exited with an error; nothing was changed")
         try:

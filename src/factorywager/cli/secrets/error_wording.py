@@ -11,7 +11,7 @@ from ...errors import FactoryWagerError, NotFoundError
 from ...middleware import NOT_FOUND
 from ...model import Ref
 from ...model.plurals import format_count
-from ...model.ref import entry_name, format_list_hint, format_ref_arguments
+from ...model.ref import format_list_hint, format_ref_arguments, variable_to_entry_name
 from ...model.reference import format_reference
 from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
@@ -22,9 +22,9 @@ from .naming import (
     find_variable,
     format_command,
     format_command_argument,
-    select_service,
+    select_writable_service,
 )
-from .not_found_hints import improve_not_found_hint, list_quietly
+from .not_found_hints import improve_not_found_hint, list_refs_for_hints
 from .remaining_values import find_used_place
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ..session import Session
 
-_OR_IT: Final = ", or it "  # continues NOT_FOUND if a version was requested
+_VERSION_CLAUSE_PREFIX: Final = ", or it "  # continues NOT_FOUND if a version was requested
 _SIMILARITY_CUTOFF: Final = 0.75  # names often share a suffix such as _TOKEN, which is not enough for a suggestion
 
 
@@ -58,12 +58,12 @@ def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
-    stored = list_quietly(session) if error.store == session.store else None
-    if stored is not None and ref in stored and rest.startswith(_OR_IT):
+    stored = list_refs_for_hints(session) if error.store == session.store else None
+    if stored is not None and ref in stored and rest.startswith(_VERSION_CLAUSE_PREFIX):
         error.hint = f"run `fw secret history {format_command_argument(session, ref)}` to see its versions"
-        _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_OR_IT)}")
+        _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_VERSION_CLAUSE_PREFIX)}")
         return
-    if stored is not None and rest.startswith(_OR_IT):
+    if stored is not None and rest.startswith(_VERSION_CLAUSE_PREFIX):
         rest = ""  # the secret itself is missing
     name = find_variable(session, ref) or ref.name
     manifest = find_manifest(session)
@@ -88,7 +88,7 @@ def _improve_hint(session: Session, error: NotFoundError, ref: Ref, stored: Sequ
     own_refs = None if stored is None else [each for each in stored if each.service in session.services]
     if error.hint == format_list_hint(session.store, ref):  # and not a command's own hint
         error.hint = _advise_listing(session, own_refs)
-    is_elsewhere = any(each.name in (ref.name, entry_name(ref.name)) for each in stored or ())
+    is_elsewhere = any(each.name in (ref.name, variable_to_entry_name(ref.name)) for each in stored or ())
     if (inherited := _find_inherited(session, ref, own_refs or ())) is not None:
         error.hint = (
             f"its value is inherited from another profile; to use that one, specify {format_reference(inherited, None)}"
@@ -120,7 +120,12 @@ def _find_inherited(session: Session, ref: Ref, own_refs: Sequence[Ref]) -> Ref 
     """The secret that the selected profile inherits in place of a missing one."""
     candidates = (Ref(service, ref.name) for service in session.services if service != ref.service)
     return next(
-        (each for each in candidates if each in own_refs and select_service(session, each.service) == ref.service), None
+        (
+            each
+            for each in candidates
+            if each in own_refs and select_writable_service(session, each.service) == ref.service
+        ),
+        None,
     )
 
 
@@ -146,8 +151,8 @@ def _suggest_variable(session: Session, ref: Ref, own_refs: Sequence[Ref]) -> st
     if manifest is None or any(ref.name in (each.variable, each.entry) for each in manifest.declarations.values()):
         return None
     names = [*manifest.declarations, *(each.name for each in own_refs)]
-    by_entry_name = {entry_name(name): name for name in reversed(names)}
-    closest = suggest_name(entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
+    by_entry_name = {variable_to_entry_name(name): name for name in reversed(names)}
+    closest = suggest_name(variable_to_entry_name(ref.name), by_entry_name, cutoff=_SIMILARITY_CUTOFF)
     return None if closest is None else by_entry_name[closest]
 
 

@@ -14,12 +14,12 @@ from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.operation import Verb
 from ...model.plurals import format_count
-from ...model.ref import PROTECTION, describe_store
+from ...model.ref import PROTECTION_SERVICE, describe_store
 from ...model.secret import is_protected
 from ...operations import leaks
 from ...operations.checked import overwrite
 from ...stores.abilities import Former, TakesHistory
-from ...stores.provider import is_native
+from ...stores.provider import is_system_keyring
 from ...stores.store import VERSIONS_KEPT, Options, Store, Terms
 
 if TYPE_CHECKING:
@@ -43,20 +43,20 @@ class SourceEntry(NamedTuple):
     """A secret with its previous versions and dates, as read from the source.
 
     Attributes:
-        former: its previous versions, oldest first.
-        since: when the value was written; ``None`` if the store does not record that.
+        previous_versions: its previous versions, oldest first.
+        modified: when the value was written; ``None`` if the store does not record that.
         is_protected: whether the secret is protected. If so, all values here are decrypted. Otherwise a previous
             version may still be in its encrypted form.
     """
 
     value: Secret
-    former: Sequence[Former]
-    since: datetime | None
+    previous_versions: Sequence[Former]
+    modified: datetime | None
     expires: datetime | None
     is_protected: bool = False
 
     def wipe(self) -> None:
-        for value in (self.value, *(each.value for each in self.former)):
+        for value in (self.value, *(each.value for each in self.previous_versions)):
             value.wipe()
 
 
@@ -104,12 +104,14 @@ def read_previous_versions(location: EntryLocation) -> Flow[list[Former]]:
 def fit_to_store(source_entry: SourceEntry, operations: Operations) -> Flow[tuple[SourceEntry, list[str]]]:
     """Return the part of a secret that a store can keep, and descriptions of what would be lost."""
     store, lost = (yield from operations.serving(operations.terms())), []
-    readable = [each for each in source_entry.former if not is_protected(each.value)]
+    readable = [each for each in source_entry.previous_versions if not is_protected(each.value)]
     kept = readable[1 - VERSIONS_KEPT :] if _takes_history(store) else []
-    if dropped := len(source_entry.former) - len(kept):
+    if dropped := len(source_entry.previous_versions) - len(kept):
         lost.append(format_count(dropped, "previous version"))
-        source_entry = source_entry._replace(former=kept)
-    if source_entry.expires is not None and not (is_native(store.name) or getattr(store, "keeps_expiry", False)):
+        source_entry = source_entry._replace(previous_versions=kept)
+    if source_entry.expires is not None and not (
+        is_system_keyring(store.name) or getattr(store, "keeps_expiry", False)
+    ):
         lost.append("the expiry date")
         source_entry = source_entry._replace(expires=None)
     return source_entry, lost
@@ -136,15 +138,17 @@ def write_entry_copy(source_entry: SourceEntry, location: EntryLocation) -> Flow
     if existing is not None:
         existing.wipe()
     store = yield from operations.serving(operations.terms())
-    if not _takes_history(store) or (source_entry.former and (yield from _has_versions(location, source_entry.former))):
+    if not _takes_history(store) or (
+        source_entry.previous_versions and (yield from _has_versions(location, source_entry.previous_versions))
+    ):
         return
-    previous = [*source_entry.former]
+    previous = [*source_entry.previous_versions]
     for at, each in enumerate(previous if encrypts else ()):
         previous[at] = each._replace(value=(yield from operations.encrypt(ref, each.value)))
 
     def inherit(store: Store, terms: Terms) -> Flow[None]:
         assert isinstance(store, TakesHistory)
-        return store.inherit(ref, previous, source_entry.since, terms)
+        return store.inherit(ref, previous, source_entry.modified, terms)
 
     yield from operations.administer(Verb.SET, inherit, *ref)
     if previous and not (yield from _has_versions(EntryLocation(operations.stored(), ref), previous)):
@@ -156,9 +160,11 @@ def copy_protection_key(location: EntryLocation, copy: EntryLocation) -> Flow[No
     from ...middleware.protection.envelope import Envelope
     from ...middleware.protection.keys import read_records
 
-    if not (yield from copy.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).active:
+    if not (yield from copy.operations.administer(Verb.GET_MANY, read_records, PROTECTION_SERVICE)).active:
         key_id = Envelope.parse((yield from location.operations.stored().require(location.ref))).key_id
-        record = (yield from location.operations.administer(Verb.GET_MANY, read_records, PROTECTION)).find(key_id)
+        record = (yield from location.operations.administer(Verb.GET_MANY, read_records, PROTECTION_SERVICE)).find(
+            key_id
+        )
         yield from overwrite(copy.operations.internally("the key for protected secrets"), record.ref, record.encode())
 
 
@@ -187,7 +193,7 @@ def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: Entr
         )
     current_value.wipe()
     yield from operations.delete(ref)
-    yield from leaks.move(operations, ref, copy.operations, copy.ref)
+    yield from leaks.move_leak_records(operations, ref, copy.operations, copy.ref)
     copied = yield from copy.operations.stored().get(copy.ref)
     if copied is None:  # a store that takes the two names for one
         operations = copy.operations.protecting() if source_entry.is_protected else copy.operations
@@ -197,7 +203,7 @@ def remove_source(location: EntryLocation, source_entry: SourceEntry, copy: Entr
 
 
 def _takes_history(store: Store) -> bool:
-    return is_native(store.name) or isinstance(store, TakesHistory)
+    return is_system_keyring(store.name) or isinstance(store, TakesHistory)
 
 
 def _has_versions(location: EntryLocation, previous: Sequence[Former]) -> Flow[bool]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
 from ...model import Ref
-from ...model.ref import entry_name, format_ref_arguments, is_variable
+from ...model.ref import format_ref_arguments, looks_like_variable, variable_to_entry_name
 from ...project.location import get_current_directory, may_have_project
 from ..project import current
 from ..registry import get_display_name
@@ -37,27 +37,29 @@ LOCAL_STORES: Final = ("secret-service", "keychain", "credential-manager", "vaul
 def resolve_for_reading(session: Session, name: str) -> Ref:
     """The entry that a name means, whether or not it exists."""
     session.tolerate_broken_manifest((name,))
-    if _is_exact(session, name) and len(set(list_candidates(session, name))) == 1:
+    if _is_outside_project(session, name) and len(set(list_candidates(session, name))) == 1:
         return session.ref(name)
-    return find_entry(session, name) or find_shared(session, name) or _name_new_entry(session, name)
+    return find_entry(session, name) or find_shared_entry(session, name) or _name_new_entry(session, name)
 
 
 def resolve_for_changing(session: Session, name: str) -> Ref:
     """Like `resolve_for_reading`, but never an inherited profile's entry, and a shared one only if `is_fixed_name`."""
-    if _is_exact(session, name):
+    if _is_outside_project(session, name):
         return session.ref_to_write(name)
     if (found := find_entry(session, name, reading=False)) is not None:
         return _select_profile(session, name, found)
-    return (find_shared(session, name) if is_fixed_name(session, name) else None) or _name_new_entry(session, name)
+    return (find_shared_entry(session, name) if is_fixed_name(session, name) else None) or _name_new_entry(
+        session, name
+    )
 
 
 def resolve_for_storing(session: Session, name: str) -> Ref:
     """The entry to which a new value goes. Warns of each entry with the same name that keeps its value."""
     ref = session.ref_to_write(name)
-    if not _is_exact(session, name):
+    if not _is_outside_project(session, name):
         found = None
         with nullcontext() if _uses_project(session, name) else suppress(AccessDeniedError):  # it may be write-only
-            found = find_first(session, list_candidates(session, name, reading=False))
+            found = find_first_existing(session, list_candidates(session, name, reading=False))
         ref = _name_new_entry(session, name) if found is None else _select_profile(session, name, found)
     if (other := _find_shared_duplicate(session, name, ref)) is not None:
         session.output.warning(
@@ -71,13 +73,13 @@ def resolve_for_storing(session: Session, name: str) -> Ref:
 def resolve_fixed_name(session: Session, name: str) -> Ref:
     """`resolve_for_storing` for `store-token` and `generate-jwt`, whose new entries go to the shared service."""
     new, candidates = Ref(session.shared_service or session.service, name), list(list_candidates(session, name))
-    found = None if set(candidates) == {new} else find_first(session, candidates)
+    found = None if set(candidates) == {new} else find_first_existing(session, candidates)
     return new if found is None else _select_profile(session, name, found)
 
 
 def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | None:
     """The first of `list_candidates` that exists."""
-    found = find_first(session, list_candidates(session, name, reading=reading))
+    found = find_first_existing(session, list_candidates(session, name, reading=reading))
     if (
         found is not None
         and session.store in LOCAL_STORES
@@ -87,19 +89,19 @@ def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | No
             f"using {found}; to use the shared secret {other} instead, add `--service {other.service}`"
         )
     requested = session.ref(name)
-    if found is not None and entry_name(found.name) != entry_name(requested.name):
+    if found is not None and variable_to_entry_name(found.name) != variable_to_entry_name(requested.name):
         from ...project.legacy_names import get_alternate_ref
 
-        if found == get_alternate_ref(Ref(found.service, entry_name(requested.name))):
+        if found == get_alternate_ref(Ref(found.service, variable_to_entry_name(requested.name))):
             session.output.warning(
                 f"{requested} not found; using {found}, which is the same variable under another name"
             )
     return found
 
 
-def find_shared(session: Session, name: str) -> Ref | None:
+def find_shared_entry(session: Session, name: str) -> Ref | None:
     """In a project, the entry of that name in the service that all projects share."""
-    ref = find_first(session, list_shared_candidates(session, name))
+    ref = find_first_existing(session, list_shared_candidates(session, name))
     if ref is not None and not is_fixed_name(session, name):
         session.output.note(f"Not found in {session.service}; using {ref}, which all projects share.")
     return ref
@@ -112,7 +114,7 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
         reading: whether to include the names that an earlier `migrate` may have given a variable.
     """
     ref = session.ref(name)
-    is_named, is_project = not _uses_project(session, name), not _is_exact(session, name)
+    is_named, is_project = not _uses_project(session, name), not _is_outside_project(session, name)
     services = [ref.service] if is_named else session.services
     project = find_project(session, ref.service)
     declaration = project and _find_declaration(project.manifest, ref.name)
@@ -132,7 +134,7 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
     if reading or (is_project and declaration is None and not is_typed_as_variable(ref.name)):
         from ...project.legacy_names import get_alternate_ref
 
-        usual = entry_name(ref.name) if is_project and is_typed_as_variable(ref.name) else ref.name
+        usual = variable_to_entry_name(ref.name) if is_project and is_typed_as_variable(ref.name) else ref.name
         for other in filter(None, (get_alternate_ref(Ref(service, usual)) for service in services)):
             if declaration is None or not list_declarations(session, other):  # DB_PASSWORD is not DATABASE_PASSWORD
                 yield other
@@ -158,36 +160,36 @@ def match_name(session: Session, pattern: str, ref: Ref) -> bool:
 
     from ...model.standard_names import variable_for_name
 
-    names = [ref.name, entry_name(ref.name), variable_for_name(ref.service, ref.name)]
+    names = [ref.name, variable_to_entry_name(ref.name), variable_for_name(ref.service, ref.name)]
     if is_project_service(session, ref.service):
         names += [each.variable for each in list_declarations(session, ref)]
-        if any(fnmatchcase(entry_name(name), entry_name(pattern)) for name in names):
+        if any(fnmatchcase(variable_to_entry_name(name), variable_to_entry_name(pattern)) for name in names):
             return True
     return any(fnmatchcase(name, pattern) for name in names)
 
 
-def select_service(session: Session, service: str) -> str:
+def select_writable_service(session: Session, service: str) -> str:
     """The service to change in place of one that is read: the selected profile's, if this one is inherited."""
     manifest = find_manifest(session)
     return service if manifest is None else manifest.select_service(service)
 
 
 def _select_profile(session: Session, name: str, found: Ref) -> Ref:
-    """The entry to change in place of the one that was found for a name; see `select_service`."""
-    selected = Ref(select_service(session, found.service), found.name)
+    """The entry to change in place of the one that was found for a name; see `select_writable_service`."""
+    selected = Ref(select_writable_service(session, found.service), found.name)
     return selected if selected != found and selected in list_candidates(session, name) else found
 
 
 def is_typed_as_variable(name: str) -> bool:
     """Whether a name is a valid variable that is not spelled like a stored name: ``API_KEY`` or ``api_key``."""
-    return name.isascii() and name.isidentifier() and name != entry_name(name)
+    return name.isascii() and name.isidentifier() and name != variable_to_entry_name(name)
 
 
 def _uses_project(session: Session, name: str) -> bool:
     return not name.startswith("fw://") and session.in_project
 
 
-def _is_exact(session: Session, name: str) -> bool:
+def _is_outside_project(session: Session, name: str) -> bool:
     return not is_project_service(session, session.ref(name).service)
 
 
@@ -203,7 +205,9 @@ def _find_declaration(manifest: Manifest, name: str) -> Declaration | None:
         return manifest.declarations[name]
     declarations = manifest.declarations.values()
     by_entry = (each for each in declarations if each.foreign_entry is None and each.entry == name)
-    by_spelling = (each for each in declarations if entry_name(each.variable) == entry_name(name))
+    by_spelling = (
+        each for each in declarations if variable_to_entry_name(each.variable) == variable_to_entry_name(name)
+    )
     return next(by_entry, None) or next(by_spelling, None)
 
 
@@ -225,26 +229,28 @@ def _list_spellings(name: str) -> list[str]:
     variable = name.replace("-", "_")
     if not (variable.isascii() and variable.isidentifier()) or name.startswith("-"):
         return [name]
-    return list(dict.fromkeys((name, entry_name(name), variable.upper(), variable.lower())))
+    return list(dict.fromkeys((name, variable_to_entry_name(name), variable.upper(), variable.lower())))
 
 
 def _find_migrated_name(name: str) -> str:
     """The entry in which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
     from ...model.standard_names import NAME_OF_VARIABLE
 
-    usual = entry_name(name) if is_variable(name) else name
-    return next((entry for variable, entry in NAME_OF_VARIABLE.items() if entry_name(variable) == usual), usual)
+    usual = variable_to_entry_name(name) if looks_like_variable(name) else name
+    return next(
+        (entry for variable, entry in NAME_OF_VARIABLE.items() if variable_to_entry_name(variable) == usual), usual
+    )
 
 
 def _name_new_entry(session: Session, name: str) -> Ref:
     """The entry for a name that has none yet."""
     ref = session.ref(name)
-    if _is_exact(session, name):
+    if _is_outside_project(session, name):
         return ref
     from ...project.legacy_names import prefers_variable_names
 
     project, service = find_project(session, ref.service), ref.service
-    names = [entry_name(ref.name), ref.name] if is_typed_as_variable(ref.name) else [ref.name]
+    names = [variable_to_entry_name(ref.name), ref.name] if is_typed_as_variable(ref.name) else [ref.name]
     if project is not None and (declaration := _find_declaration(project.manifest, ref.name)) is not None:
         refs = _list_declared_entries(session, declaration) if _uses_project(session, name) else []
         refs = refs or project.manifest.list_refs(declaration, "store", service)
@@ -255,14 +261,14 @@ def _name_new_entry(session: Session, name: str) -> Ref:
     return Ref(service, names[-1] if is_variable_first else names[0])
 
 
-def find_first(session: Session, candidates: Iterable[Ref]) -> Ref | None:
+def find_first_existing(session: Session, candidates: Iterable[Ref]) -> Ref | None:
     """The first that exists. A store or a policy need not allow the spellings besides the usual one."""
     for ref in candidates:
         try:
             if session.run(session.operations.exists(ref)):
                 return ref
         except (AccessDeniedError, ArgumentValueError, ConflictError):
-            if ref.name == entry_name(ref.name):
+            if ref.name == variable_to_entry_name(ref.name):
                 raise
     return None
 
@@ -289,7 +295,7 @@ def is_project_service(session: Session, service: str) -> bool:
     return find_project(session, service) is not None or service == session.get_cached(_find_folder_service)
 
 
-def list_members(session: Session, variable: str) -> list[Project]:
+def list_apps_declaring(session: Session, variable: str) -> list[Project]:
     """The apps below this folder of a monorepo that have their own value of a variable."""
     if (manifest := find_manifest(session)) is None or not manifest.members:
         return []
@@ -424,10 +430,10 @@ def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
         filter(None, (*session.get_cached(_map_services), session.get_cached(_find_folder_service)))
     ):
         refs = [Ref(service, info.name) for info in session.run(session.operations.list(service))]
-        refs.sort(key=lambda ref: (not list_declarations(session, ref), ref.name != entry_name(ref.name)))
+        refs.sort(key=lambda ref: (not list_declarations(session, ref), ref.name != variable_to_entry_name(ref.name)))
         first: dict[str, Ref] = {}
         for ref in refs:
-            used = first.setdefault(entry_name(ref.name), ref)
+            used = first.setdefault(variable_to_entry_name(ref.name), ref)
             if used != ref and not _are_distinct(session, used, ref):
                 duplicates.append((used, ref, format_command(session, "delete", session.store, ref)))
     return duplicates

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
 from ...model import Ref
-from ...model.home import records_home
-from ...model.ref import entry_name, format_ref_arguments
+from ...model.home import records_directory
+from ...model.ref import format_ref_arguments, variable_to_entry_name
 from ...model.settings import DEFAULT_SERVICE
 from ...project.location import get_current_directory
 from .naming import LOCAL_STORES, open_for_hints
@@ -37,7 +37,7 @@ def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
         )
     elif (similar := _find_similar_name(session, error.service, error.name)) == error.name:
         return  # a previous version is missing, or a part of the value
-    elif similar == entry_name(error.name) or (similar and _find_elsewhere(session, error.name) is None):
+    elif similar == variable_to_entry_name(error.name) or (similar and _find_elsewhere(session, error.name) is None):
         error.hint = f"did you mean {similar}? {error.hint or ''}".rstrip()
     elif (elsewhere := _find_elsewhere(session, error.name)) is not None:
         error.hint = f"did you mean {format_ref_arguments(elsewhere)}?"
@@ -53,7 +53,7 @@ def find_legacy_service(session: Session) -> str | None:
     if session.has_named_service or session.shared_service is not None:
         return None
     with suppress(FactoryWagerError):
-        if os.path.isdir(records_home("migrations", session.store)):
+        if os.path.isdir(records_directory("migrations", session.store)):
             return _find_migrated_service(session)
     return None
 
@@ -65,7 +65,7 @@ def list_foreign_entries(session: Session) -> Sequence[Foreign]:
     return ()
 
 
-def list_quietly(session: Session) -> Sequence[Ref] | None:
+def list_refs_for_hints(session: Session) -> Sequence[Ref] | None:
     """All secrets of a local store; None if listing them would be slow, need a prompt, or fail."""
     return session.get_cached(_list_all)
 
@@ -94,7 +94,11 @@ def _find_migrated_service(session: Session) -> str | None:
 
 def _find_elsewhere(session: Session, name: str) -> Ref | None:
     """The shared entry of this name, else the only one there is; it may be ``SERVICE/NAME``, as messages have it."""
-    found = [ref for ref in list_quietly(session) or () if name in (str(ref), ref.name) or entry_name(name) == ref.name]
+    found = [
+        ref
+        for ref in list_refs_for_hints(session) or ()
+        if name in (str(ref), ref.name) or variable_to_entry_name(name) == ref.name
+    ]
     common = [ref for ref in found if ref.service == session.shared_service]
     return next(iter(common), found[0] if len(found) == 1 else None)
 
@@ -104,7 +108,7 @@ def _find_similar_name(session: Session, service: str, name: str) -> str | None:
     from ...model.standard_names import name_for_variable
     from ...model.suggestions import suggest_name
 
-    names = [ref.name for ref in list_quietly(session) or () if ref.service == service]
+    names = [ref.name for ref in list_refs_for_hints(session) or () if ref.service == service]
     wanted = name_for_variable(service, name)
     same = [each for each in (name, wanted) if each in names]
     return same[0] if same else suggest_name(wanted, names, cutoff=0.75)

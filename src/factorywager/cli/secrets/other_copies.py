@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
-from ...model.home import records_home
+from ...model.home import records_directory
 from ...model.shell import quote_argument
 from ..project import current
 
@@ -26,9 +26,9 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
     """
     with suppress(FactoryWagerError):  # the changes themselves have succeeded
         if current.team_manifest(session) is not None and not (session.dry_run and session.command.startswith("sync")):
-            from .team_changes import find_other_copies
+            from .team_changes import get_team_copy_updater
 
-            if (other := find_other_copies(session)) is not None:
+            if (other := get_team_copy_updater(session)) is not None:
                 other.warn_of_changes(changes)
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
         _report_remotes(session, changes)
@@ -38,7 +38,7 @@ def report_other_copies(session: Session, changes: Mapping[tuple[str, Ref], bool
 
 def _report_hosts(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
     """Name the hosts to which `fw push` has sent the old values."""
-    if session.dry_run or session.command == "protect" or not os.path.isdir(records_home("pushes", session.store)):
+    if session.dry_run or session.command == "protect" or not os.path.isdir(records_directory("pushes", session.store)):
         return
     if (manifest := current.manifest(session)) is not None and any(
         f"{ref.service}/".startswith(f"{service}/") for _, ref in changes for service in manifest.services

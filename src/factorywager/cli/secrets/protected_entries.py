@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from ...errors import FactoryWagerError
 from ...middleware.verbs.protecting import can_protect
 from ...model import Ref
-from ...model.ref import PROTECTION
+from ...model.ref import PROTECTION_SERVICE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def has_protection_key(operations: Operations) -> Flow[bool]:
     """Whether the store can have protected secrets.  Unlike `find_protected_refs`, this loads no values."""
     store = yield from operations.serving(operations.terms())
-    return can_protect(store.name) and bool((yield from operations.list(PROTECTION)))
+    return can_protect(store.name) and bool((yield from operations.list(PROTECTION_SERVICE)))
 
 
 def find_protected_refs(operations: Operations, services: Iterable[str]) -> Flow[set[Ref]]:

@@ -22,7 +22,7 @@ from ...project.known_copies import update_copy_date
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry, TransfersFullEntries
 from ...stores.store import Options, Store, Terms
-from .purging import find_runs, forget_runs, renew_history
+from .purging import delete_undo_records, find_undo_records, rekey_history
 
 if TYPE_CHECKING:
     from ...middleware.history.store import HistoryStore
@@ -38,21 +38,21 @@ class ProtectionPlan(NamedTuple):
 
     Attributes:
         value: the stored form of its current value.
-        readable: its unencrypted values, including the current one.
+        plaintext_values: its unencrypted values, including the current one.
         runs: the IDs of the imports, rotations, … that can no longer be undone, by journal kind.
         is_leaked: whether a leak record, which has a fingerprint of the value, is deleted.
     """
 
     ref: Ref
     value: Secret
-    readable: Sequence[Secret]
+    plaintext_values: Sequence[Secret]
     runs: Mapping[str, Sequence[str]]
     is_leaked: bool
 
     @property
-    def versions(self) -> int:
+    def version_count(self) -> int:
         """The number of readable previous versions."""
-        return len(self.readable) - (not is_protected(self.value))
+        return len(self.plaintext_values) - (not is_protected(self.value))
 
 
 def plan_protection(operations: Operations, ref: Ref) -> Flow[ProtectionPlan]:
@@ -75,21 +75,23 @@ def plan_protection(operations: Operations, ref: Ref) -> Flow[ProtectionPlan]:
     readable = [each.value for each in (yield from _read_previous(operations, ref)) if not is_protected(each.value)]
     readable += [] if is_protected(value) else [value]
     if not readable:  # 1.4.0 left the undo data of integrations behind
-        return ProtectionPlan(ref, value, (), (yield from find_runs(operations, ref, ())), is_leaked=False)
+        return ProtectionPlan(ref, value, (), (yield from find_undo_records(operations, ref, ())), is_leaked=False)
     is_leaked = any(leak.ref == ref and not leak.is_revoked for leak in (yield from leaks.list_leaks(operations)))
-    return ProtectionPlan(ref, value, readable, (yield from find_runs(operations, ref, readable)), is_leaked)
+    return ProtectionPlan(ref, value, readable, (yield from find_undo_records(operations, ref, readable)), is_leaked)
 
 
 def protect_entry(operations: Operations, plan: ProtectionPlan) -> Flow[None]:
     """Encrypt an entry's value, and delete its readable versions, undo records and leak records."""
     operations, ref = operations.stored().declared(), plan.ref
     if plan.runs and not is_protected(plan.value):
-        yield from operations.administer(Verb.SET, lambda store, terms: _keep_value(store, terms, plan), *ref)
+        yield from operations.administer(
+            Verb.SET, lambda store, terms: _save_value_to_history(store, terms, plan), *ref
+        )
     written = yield from _encrypt_value(operations, ref)
     previous = yield from _read_previous(operations, ref)
-    if readable := [*plan.readable, *(each.value for each in previous if not is_protected(each.value))]:
-        yield from forget_runs(operations, ref, readable)
-        yield from leaks.forget(operations, ref)
+    if readable := [*plan.plaintext_values, *(each.value for each in previous if not is_protected(each.value))]:
+        yield from delete_undo_records(operations, ref, readable)
+        yield from leaks.delete_leak_records(operations, ref)
         if written is None and previous and not is_protected(previous[-1].value):  # an interrupted run encrypted it
             written = previous[-1].written
         yield from _drop_versions(operations, ref, readable, written)
@@ -98,8 +100,8 @@ def protect_entry(operations: Operations, plan: ProtectionPlan) -> Flow[None]:
                 PlatformError, "some readable versions could not be removed", ref, hint="run `fw protect` on it again"
             )
     elif plan.runs:
-        yield from forget_runs(operations, ref, ())
-    yield from renew_history(operations)
+        yield from delete_undo_records(operations, ref, ())
+    yield from rekey_history(operations)
 
 
 def rewrite_entry(operations: Operations, ref: Ref, old: Secret, new: Secret) -> Flow[None]:
@@ -128,7 +130,7 @@ def _encrypt_value(operations: Operations, ref: Ref) -> Flow[datetime | None]:
     raise _make_changed_error(operations, ref)
 
 
-def _keep_value(store: Store, terms: Terms, plan: ProtectionPlan) -> Flow[None]:
+def _save_value_to_history(store: Store, terms: Terms, plan: ProtectionPlan) -> Flow[None]:
     """Put the value into a keyring's history even if that is turned off, so that a second run can search for it."""
     if not isinstance(store, TransfersFullEntries):
         history_store = cast("HistoryStore", store)
@@ -145,10 +147,10 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
     date = written and min(written + _DATE_OFFSET, datetime.now(UTC))
 
     def decide(entry: FullEntry | None, _: FullEntry) -> FullEntry | None:
-        if entry is None or entry.present is None:
+        if entry is None or entry.current is None:
             return None
-        present = Former(entry.present.value, date or entry.present.written)
-        return entry._replace(present=present, former=[each for each in entry.former if each.value not in values])
+        present = Former(entry.current.value, date or entry.current.written)
+        return entry._replace(current=present, former=[each for each in entry.former if each.value not in values])
 
     def drop(store: Store, terms: Terms) -> Flow[None]:
         if isinstance(store, TransfersFullEntries):

@@ -11,10 +11,10 @@ from ...errors import ArgumentValueError, ConflictError, PlatformError
 from ...flow import Flow
 from ...middleware.history import RECORD_KIND
 from ...model import Ref, Secret
-from ...model.home import records_home
+from ...model.home import records_directory
 from ...model.secret import is_protected
 from ...operations import Operations, leaks, make_offline_middleware
-from ...project.migrated.notes import MIGRATIONS
+from ...project.migrated.notes import MIGRATION_JOURNALS
 from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, may_have_stored_entry, mentions_secret
 from ...records.journal import Journal
@@ -55,7 +55,7 @@ class _MatchingJournals:
 
     def __init__(self, operations: Operations, kind: JournalKind[Any]) -> None:
         self.kind = kind
-        self.reader: JournalReader[Any] = JournalReader.of(operations, kind)
+        self.reader: JournalReader[Any] = JournalReader.from_operations(operations, kind)
         self.writer: JournalWriter[Any] | None = None
         self.journals: list[Journal[Any]] = []
 
@@ -68,7 +68,7 @@ class _MatchingJournals:
 
 def list_journal_kinds() -> list[JournalKind[Any]]:
     """Return the kinds of journals that may hold a copy of a secret on this machine."""
-    return [MIGRATIONS, *filter(None, map(load_journal_kind, ADDON_JOURNALS))]
+    return [MIGRATION_JOURNALS, *filter(None, map(load_journal_kind, ADDON_JOURNALS))]
 
 
 def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[PurgeResult]:
@@ -99,7 +99,7 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
             for each in matches:
                 if each.writer is not None and each.journals:
                     yield from each.writer.drop_and_rekey(each.journals)
-            yield from leaks.forget(operations, ref)
+            yield from leaks.delete_leak_records(operations, ref)
             yield from _forget_offline_copy(operations, ref)
             # last: as long as the entry is there, the next call finds what has kept its values
             yield from operations.delete(ref, for_good=True)
@@ -109,7 +109,7 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
                 raise operations.error(
                     PlatformError, "some previous versions could not be removed", ref, hint="try again"
                 )
-            yield from renew_history(operations)
+            yield from rekey_history(operations)
     finally:
         for value in values:
             value.wipe()
@@ -118,12 +118,12 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
     return PurgeResult(len(values), {each.kind.name: len(each.journals) for each in matches if each.journals})
 
 
-def find_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
-    """Return the IDs of the runs that `forget_runs` would drop, by journal kind."""
+def find_undo_records(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+    """Return the IDs of the runs that `delete_undo_records` would drop, by journal kind."""
     return _visit_runs(operations, ref, values, dry_run=True)
 
 
-def forget_runs(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
+def delete_undo_records(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
     """Drop the undo records that are about an entry or contain one of these values.
 
     Raises:
@@ -174,7 +174,7 @@ def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]
 
 
 def _require_finished(operations: Operations, kind: JournalKind[Any], journal: Journal[Any], ref: Ref) -> None:
-    if journal.unfinished:
+    if journal.is_unfinished:
         raise operations.error(
             ConflictError,
             f"an unfinished {kind.singular} still holds a value of this secret",
@@ -237,10 +237,10 @@ def contains_value(value: Secret, contents: bytes) -> bool:
         return len(view) >= MIN_SEARCH_LENGTH and bytes(view) in contents
 
 
-def renew_history(operations: Operations) -> Flow[None]:
+def rekey_history(operations: Operations) -> Flow[None]:
     """Re-encrypt the previous versions of other entries with a new key, if there are any."""
     history_vault = RecordVault(
-        records_home(RECORD_KIND, operations.name), KeyStore(operations), "previous versions", "they are lost"
+        records_directory(RECORD_KIND, operations.name), KeyStore(operations), "previous versions", "they are lost"
     )
     try:
         yield from history_vault.rekey(operations.terms())
@@ -252,8 +252,8 @@ def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
     """Remove it from the offline copy of a server, whether or not that is in use now."""
     offline, terms = make_offline_middleware(0, is_enabled=False), operations.terms()
     try:
-        cache = offline.copy((yield from operations.serving(terms)), terms)
+        cache = offline.get_cache((yield from operations.serving(terms)), terms)
         if cache is not None:
-            yield from cache.forget(ref.service, [ref.name], terms, renewing=True)
+            yield from cache.forget(ref.service, [ref.name], terms, rekey=True)
     finally:
         offline.close()

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError, UnavailableError
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -23,11 +23,11 @@ def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False
         instead: the reference that the files need from now on, if the entry has another name then.
     """
     with suppress(UnavailableError):  # without a home directory
-        if os.path.isdir(f"{default_home()}{os.sep}migrations"):
+        if os.path.isdir(f"{default_vault_directory()}{os.sep}migrations"):
             _warn(session, ref, purging=purging, instead=instead)
 
 
-def warn_of_sharing(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
+def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
     """Warn if a file in another directory, such as another git worktree, also refers to one of these entries.
 
     Args:

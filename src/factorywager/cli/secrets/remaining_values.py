@@ -59,7 +59,7 @@ def warn_if_unused(session: Session, ref: Ref) -> None:
                     f"it looks"
                 )
         if (variable := naming.find_variable(session, ref)) is not None and (
-            apps := [os.path.relpath(each.directory) for each in naming.list_members(session, variable)]
+            apps := [os.path.relpath(each.directory) for each in naming.list_apps_declaring(session, variable)]
         ):
             session.output.warning(f"{variable} keeps its own value in {', '.join(apps)}; to change it, run this there")
 
@@ -87,7 +87,7 @@ def has_any_value(session: Session, variable: str) -> bool:
         return any(place.kind != "env" for place in inventory.places)
 
 
-def create_reported_set(_: Session) -> set[tuple[str, Ref]]:
+def make_reported_entries(_: Session) -> set[tuple[str, Ref]]:
     """For `Session.get_cached`: the (store name, entry) pairs that were already reported and need no other warning."""
     return set()
 
@@ -115,7 +115,7 @@ def _find_remaining_value(session: Session, name: str, removed: Ref) -> tuple[st
             if place.kind in _KINDS_WITH_VALUES and not _is_entry(session, place, removed):
                 return _advise_removal(session, place)
     others = [*naming.list_candidates(session, name), *naming.list_shared_candidates(session, name)]
-    if (ref := naming.find_first(session, (each for each in others if each != removed))) is None:
+    if (ref := naming.find_first_existing(session, (each for each in others if each != removed))) is None:
         return None
     shared = ", which all projects share" if ref in naming.list_shared_candidates(session, name) else ""
     return f"{ref} (store: {session.store}){shared}", _advise_deleting(session, session.store, ref)
@@ -149,6 +149,6 @@ def _advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
 
 
 def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
-    session.get_cached(create_reported_set).add((store, ref))
+    session.get_cached(make_reported_entries).add((store, ref))
     command = "purge" if session.command == "purge" else "delete"
     return f"run `{naming.format_command(session, command, store, ref)}` to delete it"

@@ -20,10 +20,10 @@ from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_ent
 from ...project.team_file import list_team_entries
 from ...stores.store import Options as StoreOptions
 from ...stores.team import storage
-from ...stores.team.file import FILE, STORE
+from ...stores.team.file import STORE, TEAM_FILE_NAME
 from ..project import current
 from .naming import find_named_declaration
-from .remaining_values import create_reported_set
+from .remaining_values import make_reported_entries
 
 if TYPE_CHECKING:
     from ...operations import Operations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     from ..session import Session
 
 # These write to the shared service unless the user's own store has their entries in the project's.
-_SHORTCUTS: Final = ("store-db", "store-token", "generate-jwt")
+_SHARED_SERVICE_COMMANDS: Final = ("store-db", "store-token", "generate-jwt")
 # With these, the user chooses a value in place of the one that `run` has used.
-_SETTERS: Final = ("set", "edit")
+_OVERRIDING_COMMANDS: Final = ("set", "edit")
 
 
 class TeamCopyUpdater:
@@ -51,17 +51,17 @@ class TeamCopyUpdater:
         self._opened = session.open_store(settings.store if self.in_team else STORE)
         own, team = (self._opened, session.operations) if self.in_team else (session.operations, self._opened)
         self._copies = copies = TeamCopies(manifest, own, team, settings.named_store)
-        self._here, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
+        self._command_store, self.operations = (copies.team, copies.own) if self.in_team else (copies.own, copies.team)
 
     def close(self) -> None:
         self._opened.close()
 
     @property
-    def place(self) -> str:
+    def other_store_label(self) -> str:
         """The other store, for messages."""
         return self._describe(self.operations)
 
-    def warn(self, ref: Ref, *, deleted: bool = False) -> None:
+    def warn_if_stale(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
         if (pair := self._copies.find_pair(ref, in_team=self.in_team)) is not None:
             self._compare({pair: deleted}, in_team=self.in_team)
@@ -88,7 +88,7 @@ class TeamCopyUpdater:
             return copies.find_pair(ref, in_team=True)
         if store != copies.own.name:
             return None
-        if session.command in _SHORTCUTS and session.in_project and ref.service == session.shared_service:
+        if session.command in _SHARED_SERVICE_COMMANDS and session.in_project and ref.service == session.shared_service:
             pair = copies.find_pair(Ref(session.service, ref.name), in_team=False)
             return pair and pair._replace(own=ref)
         return copies.find_pair(ref, in_team=False)
@@ -98,7 +98,7 @@ class TeamCopyUpdater:
         session, copies = self._session, self._copies
         changed_store, store_override = (copies.team, copies.own) if in_team else (copies.own, copies.team)
         refs = {pair: (pair.team, pair.own) if in_team else (pair.own, pair.team) for pair in pairs}
-        reported = session.get_cached(create_reported_set)
+        reported = session.get_cached(make_reported_entries)
         old: dict[Ref, Secret | None] = {}
         new: dict[Ref, Secret | None] = {}
         try:
@@ -123,7 +123,7 @@ class TeamCopyUpdater:
             wipe_entries(old)
             wipe_entries(new)
         session.run(copies.record_copies(same))
-        if session.command in _SETTERS and not (in_team or session.dry_run):
+        if session.command in _OVERRIDING_COMMANDS and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
         for pair in stale:
             if (store_override.name, refs[pair][1]) not in reported:
@@ -143,7 +143,7 @@ class TeamCopyUpdater:
         changed = self._session.run(copies.find_changes([pair]))[pair]
         if in_team and changed == "team":
             use = ""
-        is_ahead = changed == "team" if in_team else changed == "own" or self._session.command in _SETTERS
+        is_ahead = changed == "team" if in_team else changed == "own" or self._session.command in _OVERRIDING_COMMANDS
         command = copies.format_copy_command(
             pair,
             to_team=not in_team,
@@ -155,7 +155,7 @@ class TeamCopyUpdater:
 
     @staticmethod
     def _describe(operations: Operations) -> str:
-        return FILE if operations.name == STORE else f"your {operations.name} store"
+        return TEAM_FILE_NAME if operations.name == STORE else f"your {operations.name} store"
 
     @contextmanager
     def mirror_changes(self) -> Iterator[None]:
@@ -163,7 +163,7 @@ class TeamCopyUpdater:
         session = self._session
         found = (self._copies.find_pair(ref, in_team=True) for ref in list_team_entries())
         pairs = {self._split(pair)[0]: pair for pair in found if pair is not None}
-        stored = self._here.stored()  # the block may unlock a protected value
+        stored = self._command_store.stored()  # the block may unlock a protected value
         before = session.run(read_entries(stored, pairs))
         try:
             yield
@@ -173,7 +173,8 @@ class TeamCopyUpdater:
                 after = session.run(read_entries(stored, before))
             except FactoryWagerError as error:
                 session.output.warning(
-                    f"{self.place} was not updated: {error.message}; run `fw check` to compare your store with the "
+                    f"{self.other_store_label} was not updated: {error.message}; run `fw check` to compare your store "
+                    f"with the "
                     f"team file"
                 )
             for ref, new in after.items():
@@ -186,16 +187,16 @@ class TeamCopyUpdater:
         session, (ref, other) = self._session, self._split(pair)
         with suppress(FactoryWagerError):  # `warn_of_changes` then names the copy
             other_values = session.run(read_entries(self.operations, [other]))
-            plain = None if old is None else session.run(self._here.decrypt(ref, old))
+            plain = None if old is None else session.run(self._command_store.decrypt(ref, old))
             is_copy = plain is not None and other_values.get(other) == plain
             wipe_entries({other: plain})
             wipe_entries(other_values)
             if is_copy:
-                value = session.run(self._here.decrypt(ref, new))
+                value = session.run(self._command_store.decrypt(ref, new))
                 session.run(self.operations.set(other, value, StoreOptions(expires=new.expires)))
                 session.output.note(
                     f"Also updated {pair.name} in "
-                    f"{self.place}.{'' if self.in_team else ' Commit the file to share the change.'}"
+                    f"{self.other_store_label}.{'' if self.in_team else ' Commit the file to share the change.'}"
                 )
 
     def _split(self, pair: EntryPair) -> tuple[Ref, Ref]:
@@ -203,12 +204,12 @@ class TeamCopyUpdater:
         return (pair.team, pair.own) if self.in_team else (pair.own, pair.team)
 
 
-def find_other_copies(session: Session) -> TeamCopyUpdater | None:
+def get_team_copy_updater(session: Session) -> TeamCopyUpdater | None:
     """Return the updater, or ``None`` unless the project uses both a team file and a store of the user's own."""
-    return session.get_cached(_open_other_copies)
+    return session.get_cached(_open_team_copy_updater)
 
 
-def _open_other_copies(session: Session) -> TeamCopyUpdater | None:
+def _open_team_copy_updater(session: Session) -> TeamCopyUpdater | None:
     manifest = current.team_manifest(session) if session.may_have_copies else None
     if manifest is None or not os.path.lexists(storage.find("")):
         return None
@@ -219,7 +220,7 @@ def _open_other_copies(session: Session) -> TeamCopyUpdater | None:
 def choose_session(session: Session, name: str) -> Session:
     """Switch to the team file if only it has the variable and no store was specified; else return ``session``."""
     declaration = find_named_declaration(session, name)
-    if declaration is None or session.options.store is not None or find_other_copies(session) is None:
+    if declaration is None or session.options.store is not None or get_team_copy_updater(session) is None:
         return session
     from ...project.inventory import take_inventory
 
@@ -228,7 +229,7 @@ def choose_session(session: Session, name: str) -> Session:
     kinds = {resolver.manifest.sources[each.source.name]["kind"] for each in places if each.source is not None}
     if STORE not in kinds or "store" in kinds:
         return session
-    session.output.note(f"{declaration.variable} is stored in {FILE}. Commit that file after it changes.")
+    session.output.note(f"{declaration.variable} is stored in {TEAM_FILE_NAME}. Commit that file after it changes.")
     return session.get_cached(_open_team_session)
 
 

@@ -83,7 +83,7 @@ class TeamOperations:
 
         return self._administer(Verb.REPAIR, repair)
 
-    def choose(self, ref: Ref, name: str) -> Flow[None]:
+    def resolve_conflict(self, ref: Ref, name: str) -> Flow[None]:
         """Resolve a conflict between members about an entry: keep the value that one of them wrote.
 
         Raises:

@@ -24,7 +24,7 @@ class ProgressLine:
 
     def __init__(self, output: Output, format_line: Callable[[Progress], str | None], *, every: float = 0.0) -> None:
         self._output = output
-        self._words = format_line
+        self._format_line = format_line
         self._every = every
         self._next = time.monotonic() + _INITIAL_DELAY
         self._is_shown = False
@@ -38,7 +38,7 @@ class ProgressLine:
 
     def __call__(self, progress: Progress) -> None:
         now = time.monotonic()
-        if now >= self._next and (text := self._words(progress)) is not None:
+        if now >= self._next and (text := self._format_line(progress)) is not None:
             self._next = now + self._every
             self._is_shown = True
             self._output.progress(text)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 def report_created(session: Session, vault: VaultStore, path: str) -> None:
     """Report that a first `set` has made the vault, and how it is opened."""
-    mode, file = vault.access.keys.pin.mode().value, session.settings.vault_passphrase_file
+    mode, file = vault.access.keys.pin.default_mode().value, session.settings.vault_passphrase_file
     openers = {"passphrase": "your passphrase file", "sealed": "a key in the keyring"}
     opener = openers.get(mode, "a key file")
     session.output.note(f"Created a vault in {path}, protected by {opener} (run `fw store rekey` to change this).")
@@ -36,7 +36,7 @@ def check_store_is_vault(session: Session) -> None:
         return
     from ...stores.vault.home import VaultDirectory
 
-    has_vault = VaultDirectory(settings=session.settings).identity() is not None
+    has_vault = VaultDirectory(settings=session.settings).header_identity() is not None
     if session.options.store is None and (has_vault or action in ("status", "repair")):
         session.output.note(f"Your store is {store}, but `fw store {action}` applies only to the vault.")
         return
@@ -55,7 +55,7 @@ def _operations(session: Session) -> Operations:
     if session.options.store not in (None, "vault"):
         session.output.warning("--store has no effect: this command always uses the vault")
     session.settings = session.settings.under(store="vault")
-    return session.operations_on(session.make_vault(session.settings))
+    return session.wrap_store(session.make_vault(session.settings))
 
 
 def vault(session: Session) -> VaultOperations:

@@ -30,11 +30,11 @@ class ProjectMove:
         operations: the `Operations` that wrap ``store``.
 
     Attributes:
-        left: the originals that were not deleted. Nothing reads them any more.
+        undeleted_refs: the originals that were not deleted. Nothing reads them any more.
     """
 
     def __init__(self, store: SplitKeyring, operations: Operations, *, to_vault: bool) -> None:
-        self.left: list[Ref] = []
+        self.undeleted_refs: list[Ref] = []
         self._store = store
         self._operations = operations
         self._terms = operations.terms  # each step has the whole timeout
@@ -127,7 +127,7 @@ class ProjectMove:
                 if is_copied:
                     yield from self._source.delete(ref, self._terms())
                     continue
-            self.left.append(ref)
+            self.undeleted_refs.append(ref)
 
 
 def describe_deletion(store: str, ref: Ref) -> str:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from ...errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...middleware.offline.copies import RECORD_KIND as OFFLINE
-from ...records.journal import SERVICE, is_saved_value
+from ...records.journal import JOURNAL_SERVICE, is_saved_value
 from ...records.vaults import KeyStore, list_record_directories, open_record_vault
 from ...stores.abilities import Diagnosis
 from ...stores.provider import is_user_store
@@ -37,7 +37,7 @@ _NUMERIC_SUFFIX: Final = re.compile(
 )  # the same store at another address: see `records.vaults.find_record_directory`
 
 
-class StoreRecords(NamedTuple):
+class RecordVaultLocation(NamedTuple):
     """The location of one internal vault, which holds one kind of record for one store.
 
     Attributes:
@@ -53,12 +53,12 @@ class StoreRecords(NamedTuple):
 class RecordsRepairResult(NamedTuple):
     """The outcome of repairing one internal vault, ``records``. ``failure`` is set if it could not be opened."""
 
-    records: StoreRecords
+    records: RecordVaultLocation
     result: RepairResult | None
     failure: FactoryWagerError | None = None
 
 
-def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
+def list_store_records(names: Sequence[str]) -> list[RecordVaultLocation]:
     """List the records of every store.
 
     Args:
@@ -68,7 +68,7 @@ def list_store_records(names: Sequence[str]) -> list[StoreRecords]:
     for directory in list_record_directories():
         kind, name = directory.rsplit(os.sep, 2)[1:]
         store = "" if kind == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
-        found.append(StoreRecords(f"{kind}/{name}", directory, store))
+        found.append(RecordVaultLocation(f"{kind}/{name}", directory, store))
     return found
 
 
@@ -116,7 +116,7 @@ def repair(
             return _repair_vault(vault, operations)
 
         def set_aside(vault: VaultStore) -> Flow[str | None]:
-            return vault.admin.start_anew(operations.terms())
+            return vault.admin.move_aside(operations.terms())
 
         try:
             results.append(
@@ -132,7 +132,7 @@ def repair(
     return results
 
 
-def _is_lost(records: StoreRecords, error: FactoryWagerError) -> bool:
+def _is_lost(records: RecordVaultLocation, error: FactoryWagerError) -> bool:
     """Whether the records can never be opened again, rather than their store being unavailable."""
     is_users_store = not records.store or is_user_store(records.store)
     return isinstance(error, CorruptError) or (
@@ -144,13 +144,13 @@ def _repair_vault(vault: VaultStore, operations: Operations) -> Flow[RepairResul
     result = yield from vault.admin.repair(operations.terms())
     for lost in result.lost:
         # What a run has kept stays as an entry without a value, so that undoing the run reports the loss.
-        if not (lost.ref.service == SERVICE and is_saved_value(lost.ref.name)):
+        if not (lost.ref.service == JOURNAL_SERVICE and is_saved_value(lost.ref.name)):
             yield from vault.delete(lost.ref, operations.terms())
     return result
 
 
 def _with_vault(
-    records: StoreRecords,
+    records: RecordVaultLocation,
     operations: Operations,
     settings: Settings,
     registry: Registry,

@@ -106,7 +106,7 @@ class VaultOperations:
                 if error.message == WRONG_PASSPHRASE:  # which may only have a typing error in it
                     error.hint = _FORGOTTEN_PASSPHRASE_HINT
                     raise
-                return RepairResult(0, (), 1, (yield from admin.start_anew(terms)))
+                return RepairResult(0, (), 1, (yield from admin.move_aside(terms)))
             for lost in result.lost:
                 # no user can set these again, and the code that needs one makes it, or reports the loss
                 if is_reserved(lost.ref.service) and not isinstance(store, DryRunStore):

@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from ...errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
-from .keys import KEY_BYTES, DeviceIdentity, Identity, Recipient, Stanza, decode_base64, derive_key, encode_base64
+from .keys import KEY_BYTES, Identity, PluginUnwrapper, Recipient, Stanza, decode_base64, derive_key, encode_base64
 
 MAX_HEADER_SIZE: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key
-FIRST_LINE: Final = "age-encryption.org/v1"
+VERSION_LINE: Final = "age-encryption.org/v1"
 
 _ARGUMENTS: Final = {"X25519": 2, "scrypt": 3, "ssh-ed25519": 3, "ssh-rsa": 2}  # the first one is the type
 _COLUMNS: Final = 64
@@ -41,7 +41,7 @@ class AgeEncryptor:
         self._chunks = _ChunkCipher(self.key, nonce)
         self._pending = bytearray()
 
-    def add(self, data: bytes) -> Iterator[bytes]:
+    def update(self, data: bytes) -> Iterator[bytes]:
         """The next pieces of the file; they may lag behind by a chunk, because the last one is marked."""
         view, at = memoryview(data), _CHUNK - len(self._pending)
         if len(data) <= at:
@@ -53,7 +53,7 @@ class AgeEncryptor:
             at += _CHUNK
         self._pending = bytearray(view[at:])
 
-    def end(self) -> bytes:
+    def finalize(self) -> bytes:
         """The last chunk."""
         return self._chunks.seal(self._pending, last=True)
 
@@ -69,7 +69,7 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
     stanzas: list[Stanza] = []
     try:
         mark, mac = data[at : at + 4], data[at + 4 : at + 47].decode()
-        if lines[0].decode() != FIRST_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
+        if lines[0].decode() != VERSION_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
             raise ValueError("form")
         decode_base64(mac, 32)
         rest = iter([line.decode() for line in lines[1:]])
@@ -93,7 +93,7 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
     return stanzas, at + 48
 
 
-def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
+def unwrap_file_key(data: bytes, identities: Sequence[Identity | PluginUnwrapper]) -> bytes:
     """The file's key.
 
     Args:
@@ -106,8 +106,8 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]
     """
     stanzas, end = parse_header(data)
     failures: list[Exception] = []
-    for identity in sorted(identities, key=lambda each: isinstance(each, DeviceIdentity)):
-        if isinstance(identity, DeviceIdentity):
+    for identity in sorted(identities, key=lambda each: isinstance(each, PluginUnwrapper)):
+        if isinstance(identity, PluginUnwrapper):
             try:
                 key = identity.unwrap_any(stanzas)
             except (UnavailableError, LockedError) as error:  # another device may be at hand
@@ -125,10 +125,10 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | DeviceIdentity]
 def encrypt(data: bytes, recipients: Sequence[Recipient]) -> bytes:
     """Return a small file with these contents."""
     encryptor = AgeEncryptor(recipients)
-    return b"".join([encryptor.header, *encryptor.add(data), encryptor.end()])
+    return b"".join([encryptor.header, *encryptor.update(data), encryptor.finalize()])
 
 
-def decrypt(data: bytes, identities: Sequence[Identity | DeviceIdentity]) -> bytes:
+def decrypt(data: bytes, identities: Sequence[Identity | PluginUnwrapper]) -> bytes:
     """Return the contents of a small file; raises what `unwrap_file_key` and `decrypt_chunks` do."""
     return b"".join(decrypt_chunks(io.BytesIO(data[parse_header(data)[1] :]).read, unwrap_file_key(data, identities)))
 
@@ -192,5 +192,5 @@ def encode_stanza(stanza: Stanza) -> str:
 
 
 def _encode_header(stanzas: Sequence[Stanza], key: bytes) -> bytes:
-    text = f"{FIRST_LINE}\n{''.join(map(encode_stanza, stanzas))}---".encode()
+    text = f"{VERSION_LINE}\n{''.join(map(encode_stanza, stanzas))}---".encode()
     return text + b" " + encode_base64(hmac.digest(derive_key(key, b"", b"header"), text, "sha256")).encode() + b"\n"

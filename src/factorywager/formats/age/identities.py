@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, AuthenticationError, CorruptError, UnavailableError
 from .armor import decode_text, is_armored, remove_armor
-from .file import FIRST_LINE, decrypt, parse_header
+from .file import VERSION_LINE, decrypt, parse_header
 from .keys import (
     SECRET_PREFIX,
     Passphrase,
@@ -38,7 +38,7 @@ _PEM: Final = re.compile(r"-----BEGIN ((?:[A-Z0-9]+ )?PRIVATE KEY)-----\n(.*?)\n
 _OPENSSH: Final = b"openssh-key-v1\0"  # PROTOCOL.key in OpenSSH's source
 _SSH_TYPES: Final = (b"ssh-ed25519", b"ssh-rsa")
 
-_WHICH_FILE: Final = "use the file that `age-keygen` wrote, or an SSH private key such as ~/.ssh/id_ed25519"
+_KEY_FILE_HINT: Final = "use the file that `age-keygen` wrote, or an SSH private key such as ~/.ssh/id_ed25519"
 
 
 class SshIdentity:
@@ -134,13 +134,13 @@ class SshIdentity:
 
     def _unsupported(self) -> ArgumentValueError:
         return ArgumentValueError(
-            f"unsupported SSH key type in {self._where}: age supports only Ed25519 and RSA keys", hint=_WHICH_FILE
+            f"unsupported SSH key type in {self._where}: age supports only Ed25519 and RSA keys", hint=_KEY_FILE_HINT
         )
 
 
 def is_encrypted(raw: bytes) -> bool:
     """Return whether a file is an age-encrypted file, binary or armored."""
-    return raw.startswith(FIRST_LINE.encode()) or is_armored(raw)
+    return raw.startswith(VERSION_LINE.encode()) or is_armored(raw)
 
 
 def read_identities(
@@ -180,7 +180,7 @@ def read_identities(
         elif not line.startswith("Public key: age1"):  # what `age-keygen` prints to stderr
             identities.append(_parse_age_key(line, f"{where}, line {number}"))
     if not identities:
-        raise ArgumentValueError(next(iter(unsupported), f"{where}: no private keys found"), hint=_WHICH_FILE)
+        raise ArgumentValueError(next(iter(unsupported), f"{where}: no private keys found"), hint=_KEY_FILE_HINT)
     for message in unsupported:
         warn(f"{message}; skipped this key")
     return identities
@@ -193,14 +193,14 @@ def _parse_age_key(line: str, location: str) -> PrivateKey:
         except ValueError:
             raise ArgumentValueError(f"{location}: invalid age private key", hint="check it for typos") from None
     if is_public_key(line):
-        raise ArgumentValueError(f"{location}: expected a private key, found a public key", hint=_WHICH_FILE)
+        raise ArgumentValueError(f"{location}: expected a private key, found a public key", hint=_KEY_FILE_HINT)
     if line.startswith("PuTTY-User-Key-File"):
         raise ArgumentValueError(
             f"{location}: PuTTY keys are not supported",
             hint="convert the key with `puttygen FILE -O private-openssh -o NEW_FILE`",
         )
     raise ArgumentValueError(
-        f"{location}: expected an age or SSH private key", hint=f"{_WHICH_FILE}; comments start with #"
+        f"{location}: expected an age or SSH private key", hint=f"{_KEY_FILE_HINT}; comments start with #"
     )
 
 
@@ -208,7 +208,7 @@ def _decrypt_file(raw: bytes, where: str, ask: Callable[[], Sequence[bytes]]) ->
     try:
         binary = b"".join(remove_armor([raw]))
         if parse_header(binary)[0][0].arguments[0] != "scrypt":
-            raise ArgumentValueError(f"{where} is encrypted to a key, not with a passphrase", hint=_WHICH_FILE)
+            raise ArgumentValueError(f"{where} is encrypted to a key, not with a passphrase", hint=_KEY_FILE_HINT)
         passphrases = [Passphrase(each) for each in ask()]
         try:
             return decrypt(binary, passphrases)

@@ -54,7 +54,7 @@ class Identity(Protocol):
 
 
 @runtime_checkable
-class DeviceIdentity(Protocol):
+class PluginUnwrapper(Protocol):
     """A plugin's key. It gets all stanzas at once, because each attempt may need a PIN or a touch."""
 
     def unwrap_any(self, stanzas: Sequence[Stanza]) -> bytes | None:
@@ -109,7 +109,7 @@ class PublicKey(NamedTuple):
         return format_ssh_key(self.wire) if self.wire else _bech32(_PUBLIC, self.point)
 
     @property
-    def name(self) -> tuple[str, ...]:
+    def stanza_prefix(self) -> tuple[str, ...]:
         """The first arguments of a stanza for this key."""
         return ("ssh-ed25519", tag_ssh_key(self.wire)) if self.wire else ("X25519",)
 
@@ -119,11 +119,11 @@ class PublicKey(NamedTuple):
         secret = X25519PrivateKey.generate()
         share = secret.public_key().public_bytes_raw()
         wrapping = self.derive_wrapping_key(_x25519(secret.private_bytes_raw(), self.point), share)
-        return Stanza((*self.name, encode_base64(share)), _wrap_file_key(wrapping, key))
+        return Stanza((*self.stanza_prefix, encode_base64(share)), _wrap_file_key(wrapping, key))
 
     def derive_wrapping_key(self, shared: bytes, share: bytes) -> bytes:
         """The key that both sides derive from their shared secret, and from the sender's public part."""
-        label = _LABEL + self.name[0].encode()
+        label = _LABEL + self.stanza_prefix[0].encode()
         if self.wire:
             shared = _x25519(derive_key(b"", self.wire, label), shared)
         return derive_key(shared, share + self.point, label)
@@ -140,7 +140,7 @@ class PrivateKey:
         return _bech32(SECRET_PREFIX.lower(), self._secret).upper()
 
     def unwrap(self, stanza: Stanza) -> bytes | None:
-        name = self.public.name
+        name = self.public.stanza_prefix
         if stanza.arguments[: len(name)] != name:
             return None
         try:

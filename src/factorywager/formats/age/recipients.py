@@ -25,7 +25,7 @@ _PUBLIC: Final = re.compile(
 _PRIVATE: Final = re.compile(r"AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----|PuTTY-User-Key-File", re.I)
 
 _EXPECTED: Final = "expected an age public key (age1…) or an SSH public key (ssh-ed25519 …, ssh-rsa …)"
-_CREATE: Final = "create a key with `age-keygen` or `ssh-keygen -t ed25519`"
+_CREATE_KEY_HINT: Final = "create a key with `age-keygen` or `ssh-keygen -t ed25519`"
 
 
 def is_public_key(text: str) -> bool:
@@ -67,7 +67,7 @@ def read_recipients(
                 raise ArgumentValueError(f"{location}: {error.message}", hint=error.hint) from None
             warn(f"{location}: skipped a key: {error.message}")
     if not recipients:
-        raise ArgumentValueError(f"{where}: no {'usable ' if lines else ''}public keys found", hint=_CREATE)
+        raise ArgumentValueError(f"{where}: no {'usable ' if lines else ''}public keys found", hint=_CREATE_KEY_HINT)
     return list(dict.fromkeys(recipients))
 
 
@@ -87,10 +87,10 @@ def parse_recipient(line: str, max_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | 
     if "PUBLIC KEY" in line:
         raise ArgumentValueError(_EXPECTED, hint="convert the key with `ssh-keygen -i -f FILE` (PEM: add `-m PKCS8`)")
     if not line.lower().startswith("age1"):
-        raise ArgumentValueError(_EXPECTED, hint=_CREATE)
+        raise ArgumentValueError(_EXPECTED, hint=_CREATE_KEY_HINT)
     plugin = parse_plugin_name(line)
     if plugin in ("pq", "tagpq"):
-        raise ArgumentValueError("post-quantum keys are not supported", hint=_CREATE)
+        raise ArgumentValueError("post-quantum keys are not supported", hint=_CREATE_KEY_HINT)
     if plugin is not None and is_bech32(line):
         return PluginRecipient(plugin, line)
     try:
@@ -115,7 +115,7 @@ def _decode_ssh_key(line: str) -> bytes | None:
 def _parse_ssh_key(kind: str, wire: bytes, max_rsa_bits: int) -> PublicKey | RsaPublicKey:
     key: PublicKey | RsaPublicKey
     if kind not in ("ssh-ed25519", "ssh-rsa"):
-        raise ArgumentValueError(f"age does not support {kind} keys", hint=_CREATE)
+        raise ArgumentValueError(f"age does not support {kind} keys", hint=_CREATE_KEY_HINT)
     bits = _MIN_RSA_BITS
     try:
         if kind == "ssh-rsa":
@@ -132,4 +132,4 @@ def _parse_ssh_key(kind: str, wire: bytes, max_rsa_bits: int) -> PublicKey | Rsa
     limit = f"at least {_MIN_RSA_BITS} are required"
     if bits > max_rsa_bits:
         limit = f"at most {max_rsa_bits} are supported"
-    raise ArgumentValueError(f"the RSA key has {bits} bits, but {limit}", hint=_CREATE)
+    raise ArgumentValueError(f"the RSA key has {bits} bits, but {limit}", hint=_CREATE_KEY_HINT)

@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import UnavailableError, UnrecordedError
 from ...flow import Flow
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 from ...model.operation import Operation, Verb
 from ...stores.choice import get_isolated_store
 from ..stack import CallNext, OperationContext
@@ -78,7 +78,7 @@ class AuditMiddleware:
     def _refresh_recorder(self) -> None:
         """Find out whether the user's log is on."""
         try:
-            directory = f"{default_home()}{os.sep}audit"
+            directory = f"{default_vault_directory()}{os.sep}audit"
             os.stat(f"{directory}{os.sep}state")
         except (OSError, UnavailableError):
             self._recorder = None

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...errors import StoreError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.ref import AUDIT
+from ...model.ref import AUDIT_SERVICE
 from ...stores.store import PLAIN
 from ...system.keyctl import keyctl, make_key_updater
 from .format.record import RecordDraft, draft_record
@@ -52,7 +52,7 @@ class LogAnchor(NamedTuple):
 
 
 def anchor_name(log: str) -> str:
-    """The entry of `ref.AUDIT` that holds a log's anchor."""
+    """The entry of `ref.AUDIT_SERVICE` that holds a log's anchor."""
     return f"{log}.anchor"
 
 
@@ -75,7 +75,7 @@ def read_from_store(operations: BaseOperations, log: str) -> Flow[LogAnchor | No
     Raises:
         StoreError: it cannot be read.
     """
-    secret = yield from operations.get(Ref(AUDIT, anchor_name(log)))
+    secret = yield from operations.get(Ref(AUDIT_SERVICE, anchor_name(log)))
     return None if secret is None else decode_anchor(secret.reveal())
 
 
@@ -130,7 +130,7 @@ def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
         state = yield from log.mark_anchored()
         if state is None:
             return False
-        ref = Ref(AUDIT, anchor_name(state.log))
+        ref = Ref(AUDIT_SERVICE, anchor_name(state.log_id))
         previous = yield from store.get(ref, terms)
         drafts = draft_mismatch_record(
             log.directory, state, state.store, None if previous is None else decode_anchor(previous.reveal())

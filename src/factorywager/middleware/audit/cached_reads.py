@@ -56,9 +56,9 @@ class CachedReads:
         """Record the reads since the last time."""
         self._stop()
         self._counts.update(self._cache.take_counts())
-        if self._counts and self._log.write_soon([self._draft()]):
+        if self._counts and self._log.try_write_with_retries([self._draft()]):
             self._counts.clear()
-        if self._counts or not self._cache.empty:
+        if self._counts or not self._cache.is_empty:
             self.schedule()
 
     def close(self) -> None:
@@ -72,7 +72,7 @@ class CachedReads:
             timer.cancel()
 
     def _draft(self) -> RecordDraft:
-        members = {"who": self._log.who, "store": self._store, "reads": self._counts.total()}
+        members = {"who": self._log.writer_id, "store": self._store, "reads": self._counts.total()}
         return draft_record("cached", members, {"reads": [[*ref, count] for ref, count in self._counts.items()]})
 
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ArgumentValueError, ConflictError, NotFoundError, PlatformError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
-from ...model.ref import AUDIT
+from ...model.ref import AUDIT_SERVICE
 from ...stores.openbao.paths import decode_ref
-from ...system.git import git
+from ...system.git import git_command
 from ...system.http import HttpClient, HttpRequest, HttpResponse
 from ...system.processes import ProcessResult, RunProcess
 from .format import stamp
@@ -19,7 +19,7 @@ from .format import stamp
 if TYPE_CHECKING:
     from .. import BaseOperations
 
-REF: Final = "refs/factorywager/audit"
+CHECKPOINT_GIT_REF: Final = "refs/factorywager/audit"
 
 _FILE: Final = "checkpoint"
 _NULL_COMMIT: Final = "0" * 40  # update-ref(1): the reference must not exist
@@ -28,7 +28,7 @@ _TIMEOUT: Final = 30.0  # seconds for git, or for the authority
 
 
 def commit_to_git(directory: str, note: str) -> Flow[str]:
-    """Commit a checkpoint under `REF`, below the one before it; files, index and branches stay as they are.
+    """Commit a checkpoint under `CHECKPOINT_GIT_REF`, after the previous one, leaving files, index and branches.
 
     Returns:
         The commit.
@@ -37,15 +37,17 @@ def commit_to_git(directory: str, note: str) -> Flow[str]:
         PlatformError: there is no repository, or git failed.
         ConflictError: another process committed one at the same moment.
     """
-    blob = yield from _git(directory, "hash-object", "-w", "--stdin", given=note.encode())
-    tree = yield from _git(directory, "mktree", given=f"100644 blob {blob}\t{_FILE}\n".encode())
-    parent = (yield from _run(directory, "rev-parse", "--verify", "--quiet", REF)).output.decode().strip()
+    blob = yield from _git(directory, "hash-object", "-w", "--stdin", stdin_data=note.encode())
+    tree = yield from _git(directory, "mktree", stdin_data=f"100644 blob {blob}\t{_FILE}\n".encode())
+    parent = (
+        (yield from _run(directory, "rev-parse", "--verify", "--quiet", CHECKPOINT_GIT_REF)).output.decode().strip()
+    )
     parents = ["-p", parent] if parent else []
     size = note.split("\n")[1]
     commit = yield from _git(directory, *_AUTHOR, "commit-tree", tree, *parents, "-m", f"{size} records")
-    update = yield from _run(directory, "update-ref", REF, commit, parent or _NULL_COMMIT)
+    update = yield from _run(directory, "update-ref", CHECKPOINT_GIT_REF, commit, parent or _NULL_COMMIT)
     if update.status:
-        raise ConflictError(f"{directory}: cannot update {REF}: {update.error_line}", hint="try again")
+        raise ConflictError(f"{directory}: cannot update {CHECKPOINT_GIT_REF}: {update.error_line}", hint="try again")
     return commit
 
 
@@ -108,7 +110,7 @@ def read_from_openbao(server: BaseOperations, path: str) -> Flow[list[str]]:
 
 
 def _openbao_path_ref(log: str) -> Ref:
-    return Ref(AUDIT, f"{log}.openbao")
+    return Ref(AUDIT_SERVICE, f"{log}.openbao")
 
 
 def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
@@ -130,14 +132,14 @@ def request_timestamp(url: str, data: bytes) -> Flow[bytes]:
     return answer
 
 
-def _git(directory: str, *arguments: str, given: bytes | None = None) -> Flow[str]:
-    result = yield from _run(directory, *arguments, stdin_data=given)
+def _git(directory: str, *arguments: str, stdin_data: bytes | None = None) -> Flow[str]:
+    result = yield from _run(directory, *arguments, stdin_data=stdin_data)
     if result.status:
         raise PlatformError(f"{directory}: git failed: {result.error_line or 'no error message'}", native=result.status)
     return result.output.decode().strip()
 
 
 def _run(directory: str, *arguments: str, stdin_data: bytes | None = None) -> Flow[ProcessResult]:
-    command = git(*arguments)._replace(directory=directory)
+    command = git_command(*arguments)._replace(directory=directory)
     result: ProcessResult = yield RunProcess(command, Deadline(_TIMEOUT), stdin_data=stdin_data)
     return result

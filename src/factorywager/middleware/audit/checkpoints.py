@@ -15,7 +15,7 @@ from ...system.files.reading import FileKind, describe_path, read_user_file_flow
 from .format import note
 from .format.note import Checkpoint, SignedCheckpoint
 from .format.tree import MerkleTree
-from .writing import STORE
+from .writing import ERROR_STORE_NAME
 
 if TYPE_CHECKING:
     from ...records.signing import VerifyingKey
@@ -25,7 +25,7 @@ _FILE: Final = FileKind("a checkpoint", 1 << 16)
 _READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe
 
 
-def make(operations: BaseOperations, log: str, tree: MerkleTree) -> Flow[str]:
+def create_checkpoint(operations: BaseOperations, log: str, tree: MerkleTree) -> Flow[str]:
     """A checkpoint of a log whose records have this tree, signed with the key that also signs reports of ``prove``.
 
     Raises:
@@ -33,7 +33,7 @@ def make(operations: BaseOperations, log: str, tree: MerkleTree) -> Flow[str]:
     """
     name = _name(log)
     text = Checkpoint(name, tree.size, tree.root).text
-    signer = yield from signing.obtain(operations)
+    signer = yield from signing.get_or_create(operations)
     try:
         return note.format_signed_note(text, name, signer.public.raw, bytes.fromhex(signer.sign(text.encode())))
     finally:
@@ -79,15 +79,17 @@ def compare(signed: SignedCheckpoint, key: VerifyingKey, log: str, tree: MerkleT
     if key_id != note.key_id(checkpoint.origin, key.raw) or not key.verifies(checkpoint.text.encode(), signature.hex()):
         raise AuthenticationError(f"the checkpoint was modified, or was not signed with key {key.id}")
     if checkpoint.origin != _name(log):
-        raise CorruptError(f"the checkpoint belongs to a different log: {checkpoint.origin}", store=STORE)
+        raise CorruptError(f"the checkpoint belongs to a different log: {checkpoint.origin}", store=ERROR_STORE_NAME)
     if tree.size > checkpoint.size:
         raise NotFoundError(
             f"the checkpoint covers {checkpoint.size:,} records, but the log's first {tree.size:,} have been pruned",
             hint="use a more recent checkpoint",
-            store=STORE,
+            store=ERROR_STORE_NAME,
         )
     if (tree.size, tree.root) != (checkpoint.size, checkpoint.root):
-        raise CorruptError(f"the log's first {checkpoint.size:,} records do not match the checkpoint", store=STORE)
+        raise CorruptError(
+            f"the log's first {checkpoint.size:,} records do not match the checkpoint", store=ERROR_STORE_NAME
+        )
 
 
 def _name(log: str) -> str:

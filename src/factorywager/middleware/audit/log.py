@@ -13,11 +13,11 @@ from ...system.files.lock import FileLock
 from . import anchors
 from .format.record import RecordDraft, draft_record
 from .format.state import ON, LogState
-from .writing import FAILURES, STORE, LogWriter, make_damaged_state_error, read_log_state
+from .writing import ERROR_STORE_NAME, FILE_ERRORS, LogWriter, make_damaged_state_error, read_log_state
 
 # Seconds.  A writer holds the lock for some 20 µs, so one that keeps it for longer has been stopped.
 _PAUSE: Final = 0.0002  # between two tries
-_TRIES: Final = 250  # of `AuditLog.write_soon`
+_TRIES: Final = 250  # of `AuditLog.try_write_with_retries`
 _LOCK_TIMEOUT: Final = 2.0
 _BACKOFF_SECONDS: Final = 10.0  # after a wait times out, no operation waits again for this long
 
@@ -29,7 +29,7 @@ class AuditLog:
         directory: contains its files.
 
     Attributes:
-        who: the ID of this process in records.
+        writer_id: the ID of this process in records.
         flags: the user's options when this process last wrote.
 
     .. versionadded:: 1.4
@@ -42,7 +42,7 @@ class AuditLog:
         forks.reset_in_child(self)
 
     def _reset(self) -> None:
-        self.who = os.urandom(4).hex()
+        self.writer_id = os.urandom(4).hex()
         self._mutex = NonReentrantMutex("the audit log")
         self._lock: FileLock | None = None
         self._writer: LogWriter | None = None
@@ -76,7 +76,7 @@ class AuditLog:
         finally:
             self.release()
 
-    def write_now(self, drafts: Sequence[RecordDraft]) -> bool:
+    def try_write(self, drafts: Sequence[RecordDraft]) -> bool:
         """Add records, without waiting for the lock.
 
         Returns:
@@ -94,10 +94,10 @@ class AuditLog:
             return False
         return True
 
-    def write_soon(self, drafts: Sequence[RecordDraft]) -> bool:
-        """Add records, waiting 50 ms at most for other writers; see `write_now`."""
+    def try_write_with_retries(self, drafts: Sequence[RecordDraft]) -> bool:
+        """Add records, waiting 50 ms at most for other writers; see `try_write`."""
         for _ in range(_TRIES):
-            if self.write_now(drafts):
+            if self.try_write(drafts):
                 return True
             sleep(_PAUSE)
         return False
@@ -117,17 +117,17 @@ class AuditLog:
     def append(self, writer: LogWriter, state: LogState, drafts: Sequence[RecordDraft]) -> LogState:
         """Append records while holding the lock, even if the log is off, and anchor the last in the kernel."""
         if not writer.described_in_segment:
-            writer.save_kernel_anchor = anchors.make_kernel_writer(state.log)
+            writer.save_kernel_anchor = anchors.make_kernel_writer(state.log_id)
         # the files may be an old copy, and the kernel's anchor is about to be overwritten
         if not writer.is_sole_writer:
             drafts = [
                 *anchors.draft_mismatch_record(
-                    self.directory, state, "the kernel", anchors.read_from_kernel(state.log)
+                    self.directory, state, "the kernel", anchors.read_from_kernel(state.log_id)
                 ),
                 *drafts,
             ]
         self.flags = state.flags
-        state = writer.append(state, drafts, self.who)
+        state = writer.append(state, drafts, self.writer_id)
         writer.save_kernel_anchor(anchors.encode_anchor(state.step.number, state.last_mac, time_ns() // 1000))
         return state
 
@@ -180,7 +180,7 @@ class AuditLog:
                     raise DeadlineError(
                         "timed out waiting for another process to unlock the audit log",
                         hint=f"look for a suspended process ({how}), and resume or kill it",
-                        store=STORE,
+                        store=ERROR_STORE_NAME,
                     )
                 yield Pause(_PAUSE)
                 writer = self._try_acquire()
@@ -197,7 +197,7 @@ class AuditLog:
             return None
         try:
             if self._lock is None:
-                self._lock = FileLock(f"{self.directory}{os.sep}lock", FAILURES)
+                self._lock = FileLock(f"{self.directory}{os.sep}lock", FILE_ERRORS)
             if self._lock.try_acquire():
                 if self._writer is None:
                     self._writer = LogWriter(self.directory)

@@ -16,7 +16,7 @@ from .log import AuditLog
 from .segments import COMPRESSED_SUFFIX, Segment, list_segments
 from .summary_files import remove_orphans
 from .walking import check_segments
-from .writing import FAILURES
+from .writing import FILE_ERRORS
 
 _LEVEL: Final = 6  # of zlib; codes and encrypted names leave it half of the bytes at best
 
@@ -72,13 +72,13 @@ def prune(directory: str, old: PrunableSegments) -> Flow[None]:
         state = writer.state()
         assert state is not None  # it has segments
         peaks = [peak.hex() for peak in old.tree.subtree_roots]
-        log.append(writer, state, [draft_record("pruned", {"who": log.who, "to": old.tree.size, "peaks": peaks})])
+        log.append(writer, state, [draft_record("pruned", {"who": log.writer_id, "to": old.tree.size, "peaks": peaks})])
     finally:
         log.release()
         log.close()
     for segment in old.segments:
-        remove(segment.path, FAILURES)
-        remove(segment.path + COMPRESSED_SUFFIX, FAILURES)  # left by a process that was killed while compressing
+        remove(segment.path, FILE_ERRORS)
+        remove(segment.path + COMPRESSED_SUFFIX, FILE_ERRORS)  # left by a process that was killed while compressing
     remove_orphans(directory, list_segments(directory))
 
 
@@ -93,9 +93,9 @@ def compress_segments(directory: str, *, dry_run: bool = False) -> list[str]:
     old = [segment for segment in list_segments(directory)[:-1] if not segment.is_compressed]
     for segment in () if dry_run else old:
         write_atomically(
-            segment.path + COMPRESSED_SUFFIX, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FAILURES
+            segment.path + COMPRESSED_SUFFIX, gzip.compress(segment.data(), _LEVEL, mtime=0), 0o600, FILE_ERRORS
         )
-        remove(segment.path, FAILURES)
+        remove(segment.path, FILE_ERRORS)
     return [segment.name for segment in old]
 
 

@@ -46,7 +46,7 @@ class LogReader:
         self._directory = directory
         self._first = first_step(seed)
 
-    def latest(self, since: float = 0) -> Iterator[AuditEntry]:
+    def iter_newest_first(self, since: float = 0) -> Iterator[AuditEntry]:
         """Every record, the latest first.
 
         Args:
@@ -61,7 +61,7 @@ class LogReader:
         for at in range(len(segments) - 1, first - 1, -1):
             yield from self._read(segments[at].data(), line if at == first else 0)
 
-    def since(self, number: int) -> Iterator[AuditEntry]:
+    def iter_from(self, number: int) -> Iterator[AuditEntry]:
         """Every record from this number on, in order.
 
         Raises:
@@ -79,7 +79,7 @@ class LogReader:
         Raises:
             StoreError: the log cannot be read.
         """
-        return [*takewhile(lambda entry: entry.record.number >= number, self.latest())][::-1]
+        return [*takewhile(lambda entry: entry.record.number >= number, self.iter_newest_first())][::-1]
 
     def _read(self, data: bytes, start: int = 0) -> Iterator[AuditEntry]:
         """The records of one segment from this line on, the latest first."""

@@ -35,7 +35,7 @@ def get_active_log(directory: str) -> AuditLog | None:
         state = log.read_state()
     except StoreError:  # the first record finds out why, and reports it
         return log
-    return log if state is None or state.on else None
+    return log if state is None or state.is_enabled else None
 
 
 class AuditRecorder:
@@ -89,7 +89,7 @@ class AuditRecorder:
         if writes and state is not None:
             yield from self._after_write(state, context)
         elif self._cache is not None and operation.verb.reads:
-            self._count(self._cache, context.store)
+            self._count(self._cache, context.store_name)
         return result
 
     def close(self) -> None:
@@ -115,7 +115,7 @@ class AuditRecorder:
             must_record: raise if there is none.
         """
         try:
-            state = yield from self.log.write([self._draft(operation, names, context.store, outcome, seconds)])
+            state = yield from self.log.write([self._draft(operation, names, context.store_name, outcome, seconds)])
             if state is None and must_record:
                 raise UnrecordedError(
                     "an audit log is required, but audit logging was turned off", hint="run `fw audit on`"
@@ -131,16 +131,16 @@ class AuditRecorder:
             return None
 
     def _record_canceled(self, operation: Operation, context: OperationContext, seconds: float) -> None:
-        draft = self._draft(operation, operation.names, context.store, Outcome.CANCELED, seconds)
-        if not self.log.write_now([draft]):
+        draft = self._draft(operation, operation.names, context.store_name, Outcome.CANCELED, seconds)
+        if not self.log.try_write([draft]):
             self.log.count_missed()
 
     def _after_write(self, state: LogState, context: OperationContext) -> Flow[None]:
         """Sync the record of a change to the disk, if the user chose that, and store an anchor, if one is due."""
         if state.flags & DURABLE:
             yield from self.log.sync(context.terms.deadline)
-        if anchors.is_due(state) and state.store == context.store:
-            yield from anchors.save_to_store(self.log, (yield from context.choose()), context.terms)
+        if anchors.is_due(state) and state.store == context.store_name:
+            yield from anchors.save_to_store(self.log, (yield from context.get_store()), context.terms)
 
     def _count(self, cache: Cache, store: str) -> None:
         """Count the reads that the cache answers from now on."""
@@ -155,7 +155,7 @@ class AuditRecorder:
     ) -> RecordDraft:
         caller = operation.caller
         members = {
-            "who": self.log.who,
+            "who": self.log.writer_id,
             "store": store,
             "end": outcome,
             "us": None if seconds is None else int(seconds * 1e6),

@@ -10,7 +10,7 @@ from ...system.files.reading import read_regular_file
 from .format.checking import RecordPosition
 from .format.ratchet import RatchetStep, advance_to
 from .format.record import MAC_SLICE, decode_record, peek_number
-from .writing import FAILURES
+from .writing import FILE_ERRORS
 
 COMPRESSED_SUFFIX: Final = ".gz"  # ends the name of a compressed segment
 
@@ -59,7 +59,7 @@ class Segment(NamedTuple):
                 else Segment(self.name + COMPRESSED_SUFFIX, self.path + COMPRESSED_SUFFIX).data()
             )
         except OSError as error:
-            raise FAILURES.translate(error, self.path, "read", follows_links=False) from None
+            raise FILE_ERRORS.translate(error, self.path, "read", follows_links=False) from None
 
 
 def list_segments(directory: str) -> list[Segment]:
@@ -73,7 +73,7 @@ def list_segments(directory: str) -> list[Segment]:
     except FileNotFoundError:
         return []
     except OSError as error:
-        raise FAILURES.translate(error, directory, "read") from None
+        raise FILE_ERRORS.translate(error, directory, "read") from None
     plain = {
         name for name in names if not name.endswith(COMPRESSED_SUFFIX)
     }  # if a segment was being compressed, the uncompressed file counts

@@ -42,7 +42,7 @@ class AuditActivity(NamedTuple):
 
 
 def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = True) -> AuditActivity:
-    """Group the records that `LogReader.latest` returns, as far as they refer to entries.
+    """Group the records that `LogReader.iter_newest_first` returns, as far as they refer to entries.
 
     Args:
         seed: the log's first.

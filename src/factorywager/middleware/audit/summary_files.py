@@ -19,11 +19,11 @@ from typing import Final, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...model import Ref
-from ...system.files.private import discard, read_private
+from ...system.files.private import read_private, try_remove
 from ...system.files.writing import write_atomically
 from .format.ratchet import RatchetStep
 from .segments import Segment
-from .writing import FAILURES
+from .writing import FILE_ERRORS
 
 _VERSION: Final = 1  # increase it whenever the layout changes, or what `summaries` derives from a record
 _NAME: Final = re.compile(r"(\d{8})\.summary(\.[0-9a-f]+)?")  # with the suffix, the draft of a process that was killed
@@ -110,7 +110,7 @@ class SummaryFiles:
         path = self._find_path(segment)
         try:
             block = memoryview(bytearray(min(os.lstat(path).st_size, _MAX_FILE_SIZE)))
-            read_private(path, block, FAILURES)
+            read_private(path, block, FILE_ERRORS)
             return _decode_summary(self._cipher.decrypt(block[:_NONCE_BYTES], block[_NONCE_BYTES:], None))
         except (OSError, FactoryWagerError, InvalidTag, ValueError):
             return None
@@ -123,7 +123,9 @@ class SummaryFiles:
         if os.path.islink(path):  # `write_atomically` would replace its target
             return
         with suppress(FactoryWagerError):  # the next call takes longer
-            write_atomically(path, nonce + self._cipher.encrypt(nonce, _encode_summary(summary), None), 0o600, FAILURES)
+            write_atomically(
+                path, nonce + self._cipher.encrypt(nonce, _encode_summary(summary), None), 0o600, FILE_ERRORS
+            )
 
     def _find_path(self, segment: Segment) -> str:
         return f"{self._directory}{os.sep}{segment.name[:8]}.summary"
@@ -135,7 +137,7 @@ def remove_orphans(directory: str, segments: Sequence[Segment]) -> None:
     with suppress(OSError):
         for name in os.listdir(directory):
             if (found := _NAME.fullmatch(name)) and found[1] not in numbers:
-                discard(f"{directory}{os.sep}{name}")
+                try_remove(f"{directory}{os.sep}{name}")
 
 
 def _encode_summary(summary: SegmentSummary) -> bytes:

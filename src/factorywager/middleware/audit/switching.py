@@ -1,7 +1,7 @@
 """Turn the audit log on and off.
 
-The store in use at that moment keeps the log's first seed, in `ref.AUDIT`. The seed is needed to verify the log and to
-decrypt its names; the log's files alone allow neither.
+The store in use at that moment keeps the log's first seed, in `ref.AUDIT_SERVICE`. The seed is needed to verify the log
+and to decrypt its names; the log's files alone allow neither.
 """
 
 from __future__ import annotations
@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ArgumentValueError, CorruptError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.home import default_home
-from ...model.ref import AUDIT
-from ...system.files.private import check_can_make_directory, make_directory
+from ...model.home import default_vault_directory
+from ...model.ref import AUDIT_SERVICE
+from ...system.files.private import check_can_make_directory, make_private_directory
 from .format.checking import RecordPosition, check_segment
 from .format.ratchet import SEED_BYTES, first_step
 from .format.record import INITIAL_MAC, decode_record, draft_record
-from .format.state import CHOICES, ON, LogState, get_log_format
+from .format.state import FLAGS_BY_NAME, ON, LogState, get_log_format
 from .log import AuditLog
 from .segments import list_segments
-from .writing import FAILURES, read_log_state
+from .writing import FILE_ERRORS, read_log_state
 
 if TYPE_CHECKING:
     from .. import BaseOperations
@@ -37,14 +37,14 @@ def get_log_directory() -> str:
     Raises:
         UnavailableError: the user has no home directory.
     """
-    return f"{default_home()}{os.sep}audit"
+    return f"{default_vault_directory()}{os.sep}audit"
 
 
 def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
     """Record every operation of this user from now on; an earlier log is continued.
 
     Args:
-        flags: the user's options, of `audit.format.state.CHOICES`; they replace earlier ones.
+        flags: the user's options, of `audit.format.state.FLAGS_BY_NAME`; they replace earlier ones.
 
     Raises:
         ArgumentValueError: the store keeps nothing, so that the log could not be checked later.
@@ -53,10 +53,10 @@ def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
     """
     path = get_log_directory()
     if operations.caller.rehearsing:
-        check_can_make_directory(path, FAILURES)
+        check_can_make_directory(path, FILE_ERRORS)
     else:
         for part in (os.path.dirname(path), path):  # both must be private, also if they are there
-            make_directory(part, FAILURES)
+            make_private_directory(part, FILE_ERRORS)
     try:
         state = read_log_state(path)
     except CorruptError:
@@ -73,8 +73,8 @@ def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
         with suppress(CorruptError):  # the recovered one takes its place
             state = writer.state() or state
         state = state._replace(flags=flags | ON)
-        chosen = [name for name, switch in CHOICES.items() if switch & flags]
-        return log.append(writer, state, [draft_record("on", {"who": log.who, "chosen": chosen})])
+        chosen = [name for name, switch in FLAGS_BY_NAME.items() if switch & flags]
+        return log.append(writer, state, [draft_record("on", {"who": log.writer_id, "chosen": chosen})])
     finally:
         log.release()
         log.close()
@@ -91,14 +91,14 @@ def turn_off(*, dry_run: bool) -> Flow[LogState | None]:
     """
     path = get_log_directory()
     state = read_log_state(path) if os.path.isdir(path) else None
-    if state is None or not state.on:
+    if state is None or not state.is_enabled:
         return None
     if dry_run:
         return state
     log = AuditLog(path)
     writer = yield from log.acquire()
     try:
-        state = log.append(writer, writer.state() or state, [draft_record("off", {"who": log.who})])
+        state = log.append(writer, writer.state() or state, [draft_record("off", {"who": log.writer_id})])
         state = state._replace(flags=state.flags & ~ON)
         writer.save(state)
         return state
@@ -117,7 +117,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
             hint="choose a different store",
         )
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
-    ref = Ref(AUDIT, name)
+    ref = Ref(AUDIT_SERVICE, name)
     yield from operations.internally("the audit log").set(ref, Secret(seed.hex()))
     new = LogState(name, first_step(seed), INITIAL_MAC, 1, 0, 0, 0, 0, store.name)
     if operations.caller.rehearsing:
@@ -132,7 +132,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     finally:
         log.release()
         log.close()
-    if state.log != name:  # another process was faster
+    if state.log_id != name:  # another process was faster
         yield from operations.internally("the audit log").delete(ref)
     return state
 
@@ -173,7 +173,7 @@ def read_seed(operations: BaseOperations, state: LogState) -> Flow[bytes]:
         NotFoundError: the store does not have it.
         StoreError: the store cannot be read.
     """
-    ref = Ref(AUDIT, state.log)
+    ref = Ref(AUDIT_SERVICE, state.log_id)
     secret = yield from operations.get(ref)
     if secret is None:
         raise operations.error(

@@ -17,7 +17,7 @@ from ...system.files.private import read_private
 from ...system.files.writing import write_atomically
 from .format.checking import CheckedSegment, RecordPosition, SegmentLines, check_segment
 from .format.ratchet import advance_to
-from .writing import FAILURES
+from .writing import FILE_ERRORS
 
 _MAX_FILE_SIZE: Final = 1 << 20  # bytes; a segment has some 200, and stands for 16 MiB
 _NAME: Final = "checked"
@@ -123,14 +123,14 @@ class VerifiedSegments:
             return
         text = json.dumps(self._found).encode()
         try:
-            write_atomically(self._path, self._compute_mac(text) + text, 0o600, FAILURES)
+            write_atomically(self._path, self._compute_mac(text) + text, 0o600, FILE_ERRORS)
         except StoreError:  # the next check takes longer
             return
 
     def _read(self) -> Mapping[str, IntactSegment]:
         block = bytearray(_MAX_FILE_SIZE)
         try:
-            found = read_private(self._path, memoryview(block), FAILURES)
+            found = read_private(self._path, memoryview(block), FILE_ERRORS)
         except StoreError:
             return {}
         raw = b"" if found is None else bytes(block[: found.st_size])

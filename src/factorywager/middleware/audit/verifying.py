@@ -79,7 +79,7 @@ class LogVerdict(NamedTuple):
         confirmed_by: the anchor that confirms the most records; ``None`` if there is none, or if there are faults.
         unavailable_anchors: the anchor locations that were unavailable, each with the reason.
         notes: records about the log itself: when it was off, what could not be recorded.
-        accepted: the faults that the user has acknowledged; see `accept`.
+        accepted: the faults that the user has acknowledged; see `accept_faults`.
     """
 
     records: int
@@ -106,8 +106,8 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
     unavailable: dict[str, str] = {}
     stored_anchors = [StoredAnchor("the log's state", LogAnchor(state.step.number, state.last_mac, 0))]
     for by, read_anchor in (
-        ("the kernel", _read_kernel_anchor(state.log)),
-        (state.store, anchors.read_from_store(operations, state.log)),
+        ("the kernel", _read_kernel_anchor(state.log_id)),
+        (state.store, anchors.read_from_store(operations, state.log_id)),
     ):
         try:
             anchor = yield from read_anchor
@@ -175,7 +175,7 @@ def _verify_segments(directory: str, seed: bytes, stored_anchors: list[StoredAnc
     )
 
 
-def accept(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
+def accept_faults(operations: BaseOperations, directory: str, state: LogState) -> Flow[LogVerdict]:
     """Record the log's present faults as known: later checks report only others.
 
     Returns:

@@ -78,7 +78,7 @@ def _check_in_parallel(segments: Sequence[Segment], start: RatchetStep, limit: i
             workers.append(_CheckWorker(share, start, limit))
         found = _check(shares[0], start, limit)
         for worker in workers:
-            found.update(worker.found())
+            found.update(worker.read_results())
         return found
     except OSError:  # the system allows no further process
         return {}
@@ -108,7 +108,7 @@ class _CheckWorker:
         finally:
             os.close(write)
 
-    def found(self) -> dict[str, IntactSegment]:
+    def read_results(self) -> dict[str, IntactSegment]:
         with os.fdopen(self._read, closefd=False) as pipe, suppress(ValueError):  # of one that was killed, half of it
             return {name: IntactSegment(*each) for name, each in json.load(pipe).items()}
         return {}

@@ -25,8 +25,8 @@ from .format.ratchet import next_step
 from .format.record import MAC_SLICE, RecordDraft, draft_record, encode_record, verify_lines
 from .format.state import CLEAR_NAMES, FORMAT, STATE_BYTES, LogState, decode, encode
 
-STORE: Final = "audit log"  # as errors name it
-FAILURES: Final = FileErrors(STORE)
+ERROR_STORE_NAME: Final = "audit log"  # as errors name it
+FILE_ERRORS: Final = FileErrors(ERROR_STORE_NAME)
 
 _TRIES: Final = 10  # to read a state that is being written
 _SEGMENT_BYTES: Final = 1 << 24
@@ -50,7 +50,7 @@ def read_log_state(directory: str) -> LogState | None:
     """
     block = bytearray(STATE_BYTES)
     for _ in range(_TRIES):
-        if read_private(f"{directory}{os.sep}state", memoryview(block), FAILURES) is None:
+        if read_private(f"{directory}{os.sep}state", memoryview(block), FILE_ERRORS) is None:
             return None
         state = decode(bytes(block))
         if state is not None:
@@ -63,7 +63,7 @@ def make_damaged_state_error(directory: str) -> CorruptError:
     return CorruptError(
         f"cannot write to the audit log: {directory}{os.sep}state is damaged",
         hint="run `fw audit on` to rebuild it from the records",
-        store=STORE,
+        store=ERROR_STORE_NAME,
     )
 
 
@@ -84,7 +84,7 @@ class LogWriter:
 
     def __init__(self, directory: str) -> None:
         self._directory = directory
-        self._state = SharedFile(f"{directory}{os.sep}state", FAILURES)
+        self._state = SharedFile(f"{directory}{os.sep}state", FILE_ERRORS)
         self._segment: SharedFile | None = None
         self._number = 0  # of the segment that is open
         self.described_in_segment = 0
@@ -190,7 +190,7 @@ class LogWriter:
         log, step, previous_mac, segment, size, anchored, anchored_at, flags, store = state
         time, clear = time_ns() // 1000, flags & CLEAR_NAMES != 0
         for draft in drafts:
-            encoded = encode_record(draft, step, previous_mac, time, clear=clear)
+            encoded = encode_record(draft, step, previous_mac, time, clear_names=clear)
             previous_mac = encoded[MAC_SLICE]
             step = next_step(step)
             text += encoded + b"\n"
@@ -209,12 +209,12 @@ class LogWriter:
                 return self._segment, size
         if self._segment is not None:
             self._segment.close()
-        self._segment = SharedFile(f"{self._directory}{os.sep}{segment_name(state.segment)}", FAILURES)
+        self._segment = SharedFile(f"{self._directory}{os.sep}{segment_name(state.segment)}", FILE_ERRORS)
         self._number = state.segment
         return self._segment, self._segment.size or 0
 
 
 def _head(state: LogState) -> RecordDraft:
     """The first record of a segment."""
-    members = {"log": state.log, "segment": state.segment, "after": state.last_mac.decode(), "format": FORMAT}
+    members = {"log": state.log_id, "segment": state.segment, "after": state.last_mac.decode(), "format": FORMAT}
     return draft_record("head", members)

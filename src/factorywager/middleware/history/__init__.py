@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import UnavailableError
 from ...flow import Flow
-from ...model.home import records_home
+from ...model.home import records_directory
 from ...model.operation import Operation, Verb
-from ...stores.provider import is_native
+from ...stores.provider import is_system_keyring
 from ...stores.store import Store
 from ..stack import CallNext, OperationContext
 
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from .store import HistoryStore
 
 RECORD_KIND: Final = "history"
-BACKDATED: Final = "backdated"  # an empty file: see `has_backdated`
+BACKDATED_MARKER: Final = "backdated"  # an empty file: see `has_backdated`
 
-_ALWAYS: Final = frozenset(
+_HISTORY_VERBS: Final = frozenset(
     {Verb.SET, Verb.SET_MANY, Verb.DELETE, Verb.DELETE_MANY, Verb.VERSIONS, Verb.GET_VERSION, Verb.RESTORE}
 )
 _READING: Final = frozenset({Verb.GET, Verb.GET_MANY})
@@ -39,57 +39,60 @@ class HistoryMiddleware:
         keeps_versions: whether to save values that are replaced.
     """
 
-    verbs = _ALWAYS | _READING | {Verb.LIST}
+    verbs = _HISTORY_VERBS | _READING | {Verb.LIST}
     every_read = False
 
     def __init__(self, keeps_versions: bool) -> None:
         self.keeps_versions = keeps_versions
-        self._archived: dict[Store, HistoryStore] = {}
-        self._dates: dict[str, str] = {}
+        self._wrapped_stores: dict[Store, HistoryStore] = {}
+        self._expiry_marker_paths: dict[str, str] = {}
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         if not context.cached:
-            context.wrap_store = partial(self._view, operation.verb)
+            context.wrap_store = partial(self._wrap_if_needed, operation.verb)
         return call_next()
 
     def close(self) -> None:
         """Close what was opened; the next operation opens it again."""
-        while self._archived:
-            self._archived.popitem()[1].close()
+        while self._wrapped_stores:
+            self._wrapped_stores.popitem()[1].close()
 
-    def _view(self, verb: Verb, store: Store) -> Store:
+    def _wrap_if_needed(self, verb: Verb, store: Store) -> Store:
         """The store, or the store with its history if that matters to ``verb``."""
-        if not hasattr(store, "versions") and is_native(store.name) and self._needs_history(verb, store.name):
+        if not hasattr(store, "versions") and is_system_keyring(store.name) and self._needs_history(verb, store.name):
             return self._wrap_store(store)
         return store
 
     def _needs_history(self, verb: Verb, store: str) -> bool:
         """For a list, whether any entry has a date in the archive; for a read, whether an expiry date has passed."""
-        if verb in _ALWAYS or (verb is Verb.LIST and has_backdated(dates_file(store))):
+        if verb in _HISTORY_VERBS or (verb is Verb.LIST and has_backdated(get_expiry_marker_path(store))):
             return True
-        first = read_earliest_expiry(self._dates.get(store) or self._dates.setdefault(store, dates_file(store)))
+        first = read_earliest_expiry(
+            self._expiry_marker_paths.get(store)
+            or self._expiry_marker_paths.setdefault(store, get_expiry_marker_path(store))
+        )
         return first is not None and (verb not in _READING or first <= time())
 
     def _wrap_store(self, store: Store) -> HistoryStore:
-        wrapped = self._archived.get(store)
+        wrapped = self._wrapped_stores.get(store)
         if wrapped is None:
             from .store import HistoryStore
 
-            wrapped = self._archived.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
+            wrapped = self._wrapped_stores.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
         return wrapped
 
 
-def dates_file(store: str) -> str:
+def get_expiry_marker_path(store: str) -> str:
     """The path of the empty file whose mtime is the store's earliest expiry date; empty without a home directory."""
     try:
-        return f"{records_home(RECORD_KIND, store)}{os.sep}dates"
+        return f"{records_directory(RECORD_KIND, store)}{os.sep}dates"
     except UnavailableError:
         return ""
 
 
 def has_backdated(file: str) -> bool:
-    """Whether the archive with this `dates_file` has the original date of any restored value.  Opens nothing."""
-    return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED}")
+    """Whether the archive with this expiry marker has the original date of any restored value. Opens nothing."""
+    return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}{BACKDATED_MARKER}")
 
 
 def read_earliest_expiry(path: str) -> float | None:

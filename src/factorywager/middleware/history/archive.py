@@ -12,14 +12,14 @@ from ...errors import CorruptError
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
-from ...model.ref import HISTORY
+from ...model.ref import HISTORY_SERVICE
 from ...model.stored_format import StoredFormat
 from ...records.vaults import RecordVault
 from ...stores.store import VERSIONS_KEPT
 from ...stores.vault.entries import VaultEntries, from_microseconds
-from ...stores.vault.translate import FAILURES
-from ...system.files.private import create_private, discard
-from . import BACKDATED
+from ...stores.vault.translate import VAULT_FILE_ERRORS
+from ...system.files.private import create_private, try_remove
+from . import BACKDATED_MARKER
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,10 +31,10 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 FORMAT: Final = StoredFormat("previous versions and expiry dates", 1)  # of how the entries of the vault are used
-FORMAT_REF: Final = Ref(HISTORY, "format")  # no expiry date has such a name: see `_encode_ref`
+FORMAT_REF: Final = Ref(HISTORY_SERVICE, "format")  # no expiry date has such a name: see `_encode_ref`
 
-DATES: Final = "dates"  # see `history.dates_file`
-_WRITTEN: Final = "written/"  # before the `_encode_ref` of an entry: the record of its `Backdate`
+EXPIRY_MARKER: Final = "dates"  # see `history.get_expiry_marker_path`
+_BACKDATE_PREFIX: Final = "written/"  # before the `_encode_ref` of an entry: the record of its `Backdate`
 _MAX_TIMESTAMP: Final = float(2**32)  # seconds since 1970: not every file system knows later times
 
 
@@ -102,7 +102,7 @@ class HistoryArchive:
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         """Return all previous versions of these entries."""
-        return self._read(lambda entries: entries.former(service, names, latest=True), terms, [])
+        return self._read(lambda entries: entries.previous_versions(service, names, latest=True), terms, [])
 
     def keep(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Keep values that are about to be replaced."""
@@ -111,7 +111,9 @@ class HistoryArchive:
             for name, value in values.items():
                 ref = Ref(service, name)
                 if not _is_latest(entries, ref, value):
-                    entries.set(ref, value, None, written=_find_write_time(entries, ref), kept=VERSIONS_KEPT - 1)
+                    entries.set(
+                        ref, value, None, written=_find_write_time(entries, ref), max_versions=VERSIONS_KEPT - 1
+                    )
 
         return self._write(add, terms)
 
@@ -134,7 +136,7 @@ class HistoryArchive:
         def read(entries: VaultEntries) -> dict[Ref, ExpiryRecord]:
             return {
                 _decode_ref(info.name): ExpiryRecord(info.expires, info.modified)
-                for info in entries.list(HISTORY)
+                for info in entries.list(HISTORY_SERVICE)
                 if info.expires is not None and info.modified is not None
             }
 
@@ -145,11 +147,11 @@ class HistoryArchive:
 
         def write(entries: VaultEntries) -> None:
             for name in names:
-                ref = Ref(HISTORY, _encode_ref(service, name))
+                ref = Ref(HISTORY_SERVICE, _encode_ref(service, name))
                 if expires is None:
                     entries.delete(ref)
                 else:
-                    entries.set(ref, Secret("-"), expires, kept=1)
+                    entries.set(ref, Secret("-"), expires, max_versions=1)
             self._publish_earliest_expiry(entries)
 
         return self._write(write, terms)
@@ -158,10 +160,16 @@ class HistoryArchive:
         """The original dates of restored values."""
 
         def read(entries: VaultEntries) -> dict[Ref, Backdate]:
-            since = {info.name: info.modified for info in entries.list(HISTORY) if info.name.startswith(_WRITTEN)}
+            since = {
+                info.name: info.modified
+                for info in entries.list(HISTORY_SERVICE)
+                if info.name.startswith(_BACKDATE_PREFIX)
+            }
             return {
-                _decode_ref(name.removeprefix(_WRITTEN)): Backdate(datetime.fromisoformat(value.reveal()), restored)
-                for name, value in entries.get_many(HISTORY, list(since)).items()
+                _decode_ref(name.removeprefix(_BACKDATE_PREFIX)): Backdate(
+                    datetime.fromisoformat(value.reveal()), restored
+                )
+                for name, value in entries.get_many(HISTORY_SERVICE, list(since)).items()
                 if (restored := since[name]) is not None
             }
 
@@ -172,14 +180,14 @@ class HistoryArchive:
 
         def write(entries: VaultEntries) -> None:
             for name in names:
-                ref = Ref(HISTORY, _WRITTEN + _encode_ref(service, name))
+                ref = Ref(HISTORY_SERVICE, _BACKDATE_PREFIX + _encode_ref(service, name))
                 if written is None:
                     entries.delete(ref)
                 else:
-                    entries.set(ref, Secret(written.isoformat()), None, kept=1)
+                    entries.set(ref, Secret(written.isoformat()), None, max_versions=1)
             if written is not None:
                 with suppress(FileExistsError):
-                    create_private(f"{self.directory}{os.sep}{BACKDATED}", b"", FAILURES)
+                    create_private(f"{self.directory}{os.sep}{BACKDATED_MARKER}", b"", VAULT_FILE_ERRORS)
 
         return self._write(write, terms)
 
@@ -189,8 +197,8 @@ class HistoryArchive:
         def remove(entries: VaultEntries) -> None:
             for name in names:
                 entries.delete(Ref(service, name))
-                entries.delete(Ref(HISTORY, _encode_ref(service, name)))
-                entries.delete(Ref(HISTORY, _WRITTEN + _encode_ref(service, name)))
+                entries.delete(Ref(HISTORY_SERVICE, _encode_ref(service, name)))
+                entries.delete(Ref(HISTORY_SERVICE, _BACKDATE_PREFIX + _encode_ref(service, name)))
             self._publish_earliest_expiry(entries)
 
         return self._write(remove, terms)
@@ -209,33 +217,33 @@ class HistoryArchive:
     def _write(self, action: Callable[[VaultEntries], None], terms: Terms) -> Flow[None]:
         def write(entries: VaultEntries) -> None:
             if not _check_format(entries):
-                entries.set(FORMAT_REF, Secret(str(FORMAT.number)), None, kept=1)
+                entries.set(FORMAT_REF, Secret(str(FORMAT.number)), None, max_versions=1)
             action(entries)
 
         return self._vault.write(write, terms)
 
     def _publish_earliest_expiry(self, entries: VaultEntries) -> None:
         """Show the first expiry date as the time of a file, so that a read knows without opening this."""
-        dates = [info.expires.timestamp() for info in entries.list(HISTORY) if info.expires is not None]
-        path = f"{self.directory}{os.sep}{DATES}"
+        dates = [info.expires.timestamp() for info in entries.list(HISTORY_SERVICE) if info.expires is not None]
+        path = f"{self.directory}{os.sep}{EXPIRY_MARKER}"
         if dates:
             first = max(0.0, min(*dates, _MAX_TIMESTAMP))
             with suppress(FileExistsError):
-                create_private(path, b"", FAILURES)
+                create_private(path, b"", VAULT_FILE_ERRORS)
             os.utime(path, (first, first))
         else:
-            discard(path)
+            try_remove(path)
 
 
 def _add(entries: VaultEntries, ref: Ref, previous: Sequence[Former]) -> None:
     for value, written in previous:
         date = int(written.timestamp() * 1_000_000) if written else 0
-        entries.set(ref, value, None, written=date, kept=VERSIONS_KEPT - 1)
+        entries.set(ref, value, None, written=date, max_versions=VERSIONS_KEPT - 1)
 
 
 def _find_write_time(entries: VaultEntries, ref: Ref) -> int:
     """When a value was written, in microseconds: its backdate, or when its predecessor was replaced."""
-    restored = entries.get(Ref(HISTORY, _WRITTEN + _encode_ref(*ref)))
+    restored = entries.get(Ref(HISTORY_SERVICE, _BACKDATE_PREFIX + _encode_ref(*ref)))
     if restored is None:
         return entries.modified(ref)
     return int(datetime.fromisoformat(restored.reveal()).timestamp() * 1_000_000)

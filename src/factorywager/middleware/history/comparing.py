@@ -53,7 +53,7 @@ def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[Valu
             left, right = {WHOLE: bytes(first), **left}, {WHOLE: bytes(second), **right}
 
     def fingerprint(parts: Mapping[str, bytes], name: str) -> str | None:
-        return fingerprints.of("value", parts[name]) if name in parts else None
+        return fingerprints.compute("value", parts[name]) if name in parts else None
 
     return [
         ValuePart(name, fingerprint(left, name), fingerprint(right, name)) for name in dict.fromkeys([*left, *right])

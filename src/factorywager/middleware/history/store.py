@@ -20,10 +20,10 @@ from ...errors import (
 )
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.home import records_home
-from ...model.ref import TEAM, is_reserved
+from ...model.home import records_directory
+from ...model.ref import TEAM_KEYS_SERVICE, is_reserved
 from ...stores.store import Options, Store, Terms
-from . import RECORD_KIND, dates_file, has_backdated, read_earliest_expiry
+from . import RECORD_KIND, get_expiry_marker_path, has_backdated, read_earliest_expiry
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -224,7 +224,7 @@ class HistoryStore:
     def _archive(self) -> HistoryArchive:
         from .archive import HistoryArchive
 
-        return HistoryArchive(records_home(RECORD_KIND, self.name), self._store)
+        return HistoryArchive(records_directory(RECORD_KIND, self.name), self._store)
 
     def _archive_replaced(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Keep the values that these replace, unless they are the same."""
@@ -269,15 +269,15 @@ class HistoryStore:
 
     def _update_dates(self, service: str, names: Sequence[str], expires: datetime | None, terms: Terms) -> Flow[None]:
         """Update the dates of entries that were just written."""
-        file = dates_file(self.name)
-        if names and has_backdated(file) and (service == TEAM or not is_reserved(service)):
+        file = get_expiry_marker_path(self.name)
+        if names and has_backdated(file) and (service == TEAM_KEYS_SERVICE or not is_reserved(service)):
             with suppress(StoreError, ImportError, OSError):  # the store's own date outdates the record a second later
                 yield from self._archive.backdate(service, names, None, terms)
         if names and (expires is not None or read_earliest_expiry(file) is not None):
             yield from self._save_expiry(service, names, expires, terms)
 
     def _read_backdates(self, terms: Terms) -> Flow[Mapping[Ref, Backdate]]:
-        if not has_backdated(dates_file(self.name)):
+        if not has_backdated(get_expiry_marker_path(self.name)):
             return {}
         try:
             return (yield from self._archive.read_backdates(terms))
@@ -315,7 +315,7 @@ class HistoryStore:
                 value.expires = expires.get(name)
 
     def _read_expiries(self, terms: Terms) -> Flow[Mapping[Ref, ExpiryRecord]]:
-        if read_earliest_expiry(dates_file(self.name)) is None:
+        if read_earliest_expiry(get_expiry_marker_path(self.name)) is None:
             return {}
         try:
             return (yield from self._archive.read_expiries(terms))
@@ -325,7 +325,7 @@ class HistoryStore:
 
     def _has_archive(self) -> bool:
         """Whether there is an archive.  Opening it would take as long as opening the vault."""
-        file = dates_file(self.name)
+        file = get_expiry_marker_path(self.name)
         return bool(file) and os.path.exists(f"{os.path.dirname(file)}{os.sep}vault.header")
 
     def _info(self, ref: Ref, terms: Terms) -> Flow[Info | None]:

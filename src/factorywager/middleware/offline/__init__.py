@@ -55,14 +55,14 @@ class OfflineMiddleware:
 
     def __init__(self, seconds: float, open_keys: Callable[[Terms], BaseOperations], *, is_enabled: bool) -> None:
         self.seconds = seconds
-        self._open_keys = open_keys
+        self._open_key_store = open_keys
         self._is_enabled = is_enabled
-        self._copies: dict[tuple[str, str], OfflineCache] = {}
+        self._caches: dict[tuple[str, str], OfflineCache] = {}
 
     def close(self) -> None:
         """Close the copies; the next operation opens them again."""
-        while self._copies:
-            self._copies.popitem()[1].close()
+        while self._caches:
+            self._caches.popitem()[1].close()
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         service, caller = operation.service, operation.caller
@@ -70,24 +70,24 @@ class OfflineMiddleware:
             return call_next()
         return self._call_with_fallback(operation, service, context, call_next)
 
-    def copy(self, store: Store, terms: Terms) -> OfflineCache | None:
+    def get_cache(self, store: Store, terms: Terms) -> OfflineCache | None:
         """Return a store's offline cache; ``None`` if the store is local or has no known address."""
         address = store.where() if hasattr(store, "where") else None
         if address is None:
             return None
-        cache = self._copies.get((store.name, address))
+        cache = self._caches.get((store.name, address))
         if cache is None:
             from .copies import OfflineCache
 
-            cache = self._copies.setdefault(
-                (store.name, address), OfflineCache(store.name, address, self._open_keys(terms))
+            cache = self._caches.setdefault(
+                (store.name, address), OfflineCache(store.name, address, self._open_key_store(terms))
             )
         return cache
 
     def _call_with_fallback(
         self, operation: Operation, service: str, context: OperationContext, call_next: CallNext
     ) -> Flow[Any]:
-        cache = self.copy((yield from context.choose()), context.terms)
+        cache = self.get_cache((yield from context.get_store()), context.terms)
         if cache is None:
             return (yield from call_next())
         terms, reads = context.terms, operation.verb in _READING
@@ -122,7 +122,7 @@ class OfflineMiddleware:
         try:
             return (yield from flow)
         except (StoreError, ImportError, OSError) as error:
-            text = f"cannot use the offline cache of the {context.store} store: {understood(error)}"
+            text = f"cannot use the offline cache of the {context.store_name} store: {understood(error)}"
             warn(text, OfflineWarning)
             return None
 
@@ -157,7 +157,7 @@ def _serve_cached(operation: Operation, context: OperationContext, cached: Cache
 
     context.cached = True
     what = "/".join(filter(None, (operation.service, operation.name)))
-    when = f"{datetime.fromtimestamp(cached.since, UTC):%Y-%m-%d %H:%M} UTC"
-    reason = f"cannot reach the {context.store} store ({error.message})"
+    when = f"{datetime.fromtimestamp(cached.fetched_at, UTC):%Y-%m-%d %H:%M} UTC"
+    reason = f"cannot reach the {context.store_name} store ({error.message})"
     warn(f"{reason}; using the value of {what} cached on {when}", OfflineWarning)
     return cached.values if operation.verb is Verb.GET_MANY else cached.values.get(operation.names[0])

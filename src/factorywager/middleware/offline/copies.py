@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Final
 
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...model.home import records_home
+from ...model.home import records_directory
 from ...model.named_tuple import NamedTuple
 from ...model.partial_values import PartialValues
-from ...model.ref import OFFLINE
+from ...model.ref import OFFLINE_SERVICE
 from ...records.vaults import KeyStore, RecordVault
 
 if TYPE_CHECKING:
@@ -30,11 +30,11 @@ class CachedValues(NamedTuple):
 
     Attributes:
         values: the values of the entries that existed.
-        since: when the first of them was read, in seconds since 1970.
+        fetched_at: when the first of them was read, in seconds since 1970.
     """
 
     values: PartialValues[Secret]
-    since: float
+    fetched_at: float
 
 
 class OfflineCache:
@@ -50,16 +50,16 @@ class OfflineCache:
 
     def __init__(self, store: str, address: str, keys: BaseOperations) -> None:
         digest = hashlib.sha256(address.encode()).hexdigest()[:16]
-        self.directory = records_home(RECORD_KIND, f"{store}-{digest}")
-        self._keys = keys
+        self.directory = records_directory(RECORD_KIND, f"{store}-{digest}")
+        self._key_store = keys
         self._vault = RecordVault(
-            self.directory, KeyStore(self._keys), "the offline cache", "values are fetched from the server again"
+            self.directory, KeyStore(self._key_store), "the offline cache", "values are fetched from the server again"
         )
 
     def close(self) -> None:
         """Close the copy, and the store that keeps its key."""
         self._vault.close()
-        self._keys.close()
+        self._key_store.close()
 
     def save(self, service: str, names: Sequence[str], found: PartialValues[Secret], terms: Terms) -> Flow[None]:
         """Keep values that were just read.
@@ -72,12 +72,14 @@ class OfflineCache:
         def write(entries: VaultEntries) -> None:
             if not names:
                 _drop(entries, service, ())
-                entries.set(Ref(OFFLINE, service), Secret("-"), None, kept=1)
+                entries.set(Ref(OFFLINE_SERVICE, service), Secret("-"), None, max_versions=1)
             for name in names or found:
                 if name in found.unreadable:
                     _drop(entries, service, [name])
                 else:
-                    entries.set(Ref(service, name), found[name] if name in found else Secret(_ABSENT), None, kept=1)
+                    entries.set(
+                        Ref(service, name), found[name] if name in found else Secret(_ABSENT), None, max_versions=1
+                    )
 
         return self._vault.write(write, terms)
 
@@ -86,7 +88,7 @@ class OfflineCache:
 
         def read(entries: VaultEntries) -> CachedValues | None:
             refs = [Ref(service, name) for name in names]
-            required = refs or [Ref(OFFLINE, service)]
+            required = refs or [Ref(OFFLINE_SERVICE, service)]
             since = min(entries.modified(ref) / 1e6 for ref in required)
             if not 0 <= _now() - since < seconds:
                 return None
@@ -97,15 +99,15 @@ class OfflineCache:
 
         return self._vault.read(read, terms, None)
 
-    def forget(self, service: str | None, names: Sequence[str], terms: Terms, *, renewing: bool = False) -> Flow[None]:
+    def forget(self, service: str | None, names: Sequence[str], terms: Terms, *, rekey: bool = False) -> Flow[None]:
         """Remove the copies of these entries, of a whole service, or all of them.
 
         Args:
-            renewing: whether the rest gets a new key, so that older copies of the file cannot be opened.
+            rekey: whether the rest gets a new key, so that older copies of the file cannot be opened.
         """
         if (yield from self._vault.read(lambda entries: entries.count(), terms, 0)):
             yield from self._vault.write(lambda entries: _drop(entries, service, names), terms)
-            if renewing:
+            if rekey:
                 yield from self._vault.rekey(terms)
 
     def read_stats(self, terms: Terms) -> Flow[tuple[int, float]]:
@@ -123,7 +125,7 @@ def _drop(entries: VaultEntries, service: str | None, names: Sequence[str]) -> N
         if not names or info.name in names:
             entries.delete(Ref(info.service, info.name))
     if service is not None:
-        entries.delete(Ref(OFFLINE, service))
+        entries.delete(Ref(OFFLINE_SERVICE, service))
 
 
 def _now() -> float:

@@ -94,7 +94,7 @@ def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, ref
         unlocker.failure = None
     if unlocker.failure is None:
         record = (yield from read_records(store, terms)).find(key_id)
-        protected_refs = yield from _add_announced(unlocker, store, terms, refs)
+        protected_refs = yield from _add_expected_refs(unlocker, store, terms, refs)
         with pause_deadlines():
             yield Work(partial(_ask_once, unlocker, record, protected_refs), Deadline(None))
     if key_id in unlocker.keys:
@@ -116,10 +116,10 @@ def _ask_once(unlocker: Unlocker, record: KeyRecord, refs: Sequence[Ref]) -> Non
                 unlocker.failure = error
 
 
-def _add_announced(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[list[Ref]]:
+def _add_expected_refs(unlocker: Unlocker, store: Store, terms: Terms, refs: Sequence[Ref]) -> Flow[list[Ref]]:
     """Return ``refs`` and the protected entries that the command has announced."""
     protected_refs = dict.fromkeys(refs)
-    announced = [*unlocker.announced]
+    announced = [*unlocker.expected_refs]
     for find in unlocker.ref_finders:
         with suppress(FactoryWagerError, OSError):  # reported when the command gets there
             announced += find()

@@ -104,8 +104,8 @@ def unwrap_with_key_file(key_file: KeyFile, prompter: UserPrompter) -> bytes:
     except (NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError) as error:
         raise UnavailableError.for_now(error.message, hint="put the identity file back") from None
     if any(isinstance(each, PluginIdentity) for each in identities):
-        prompter.require_presence()
-        prompter.announce()  # a device may wait for a touch without any message
+        prompter.require_can_prompt()
+        prompter.show_purpose()  # a device may wait for a touch without any message
     keys = [
         AgePlugin(each, prompter, key_file.plugin) if isinstance(each, PluginIdentity) else each for each in identities
     ]

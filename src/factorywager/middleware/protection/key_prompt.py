@@ -16,7 +16,7 @@ from .prompter import UserPrompter, describe_request
 if TYPE_CHECKING:
     from ...model import Ref, Secret
 
-_RECOVER: Final = "if it is lost, run `fw protect --rekey` and enter the words of your recovery sheet"
+_RECOVERY_HINT: Final = "if it is lost, run `fw protect --rekey` and enter the words of your recovery sheet"
 
 
 def ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
@@ -38,7 +38,7 @@ def prompt_for_key(record: KeyRecord, purpose: str, *, allowed: bool) -> Private
     except LockedError as error:
         raise InteractionNotAllowedError(error.message, hint=f"{error.message}; {error.hint}") from None
     except (AuthenticationError, UnavailableError) as error:
-        error.hint = f"{error.hint}; {_RECOVER}"
+        error.hint = f"{error.hint}; {_RECOVERY_HINT}"
         raise
 
 

@@ -16,7 +16,7 @@ from ...errors import ArgumentValueError, AuthenticationError, CorruptError
 from ...formats.age.file import decrypt, encrypt
 from ...formats.age.keys import SECRET_PREFIX, Identity, PrivateKey, PublicKey, Recipient, decode_age_key
 from ...model import Ref, Secret
-from ...model.ref import PROTECTION
+from ...model.ref import PROTECTION_SERVICE
 from ...model.stored_format import StoredFormat
 from .envelope import identify_key
 
@@ -28,18 +28,18 @@ if TYPE_CHECKING:
 FORMAT: Final = StoredFormat("the key for protected secrets", 1)
 
 PASSPHRASE: Final = "passphrase"  # noqa: S105 - not a secret
-SHEET: Final = "sheet"
+RECOVERY_SHEET: Final = "sheet"
 PLUGIN: Final = "plugin"
 IDENTITY: Final = "identity"
 
-_RESTORE: Final = "restore it with `fw store restore FILE`, or delete the protected secrets and store new values"
+_RESTORE_HINT: Final = "restore it with `fw store restore FILE`, or delete the protected secrets and store new values"
 
 
 class UnlockOption(NamedTuple):
     """One way to unlock a key.
 
     Attributes:
-        kind: `PASSPHRASE`, `SHEET`, `PLUGIN`, or `IDENTITY` for an age or SSH key file.
+        kind: `PASSPHRASE`, `RECOVERY_SHEET`, `PLUGIN`, or `IDENTITY` for an age or SSH key file.
         file: the private key, as an age file.
         details: what else unlocking needs, such as a plugin's path; never a secret.
     """
@@ -86,7 +86,7 @@ class KeyRecord(NamedTuple):
 
     @property
     def ref(self) -> Ref:
-        return Ref(PROTECTION, f"key-{self.key_id}")
+        return Ref(PROTECTION_SERVICE, f"key-{self.key_id}")
 
     def unlock(self, option: UnlockOption, identities: Sequence[Identity]) -> PrivateKey:
         """Return the private key.
@@ -184,14 +184,14 @@ class KeyRecords(NamedTuple):
             raise ArgumentValueError(
                 "this store has no key for protected secrets", hint="run `fw protect NAME` to create one"
             )
-        raise CorruptError("the key for protected secrets is missing", hint=_RESTORE)
+        raise CorruptError("the key for protected secrets is missing", hint=_RESTORE_HINT)
 
 
 def read_records(store: Store, terms: Terms) -> Flow[KeyRecords]:
     records, damaged = [], []
-    for info in (yield from cast("Lists", store).list(PROTECTION, terms)) if hasattr(store, "list") else ():
+    for info in (yield from cast("Lists", store).list(PROTECTION_SERVICE, terms)) if hasattr(store, "list") else ():
         try:
-            stored = yield from store.get(Ref(PROTECTION, info.name), terms)
+            stored = yield from store.get(Ref(PROTECTION_SERVICE, info.name), terms)
             if stored is not None:
                 records.append(KeyRecord.decode(info.name, stored))
         except CorruptError:
@@ -213,4 +213,4 @@ def _parse_key(text: bytes) -> PrivateKey:
 
 
 def _make_damaged_error() -> CorruptError:
-    return CorruptError("the key for protected secrets is damaged", hint=_RESTORE)
+    return CorruptError("the key for protected secrets is damaged", hint=_RESTORE_HINT)

@@ -12,7 +12,7 @@ from ...errors import AuthenticationError, LockedError, PlatformError
 from ...flow.request import pause_deadlines
 from ...model import Secret
 from ...model.plurals import join_first
-from ...model.ref import HELPERS, escape_text
+from ...model.ref import HELPERS_SERVICE, escape_text
 from ...model.settings import has_display
 from ...system.pinentry import Pinentry, list_pinentries
 from ...system.terminal.prompts import Prompts, is_in_foreground
@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 ATTEMPTS: Final = 3
 _MAX_NAMES: Final = 8
-_IN_TERMINAL: Final = "run the command in the foreground of a terminal"
+_USE_TERMINAL_HINT: Final = "run the command in the foreground of a terminal"
 
 
 def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
@@ -34,7 +34,7 @@ def describe_request(names: Sequence[str], command: Sequence[str] = ()) -> str:
         command: the program that gets the secrets, with its arguments. The default is the name of this program.
     """
     program = " ".join(command) or os.path.basename(sys.argv[0] if sys.argv else "") or "python"
-    labels = [_shorten(name.removeprefix(f"{HELPERS}/"), 64) for name in names]
+    labels = [_shorten(name.removeprefix(f"{HELPERS_SERVICE}/"), 64) for name in names]
     wanted = join_first(labels, _MAX_NAMES) or "the key of your protected secrets"
     parents = ", ".join(describe_process().get("parents", ()))
     started = f" (started by: {_shorten(parents, 100)})" if parents else ""
@@ -61,7 +61,7 @@ class UserPrompter:
     def __init__(self, purpose: str, *, allowed: bool = True, pinentry: str | None = None) -> None:
         self._purpose = purpose
         self._allowed = allowed
-        self._recorded = pinentry
+        self._pinentry_path = pinentry
         self._terminal = Prompts(True) if allowed and is_in_foreground() else None
         self._is_announced = not purpose
         self._messages: list[str] = []  # for the next dialog
@@ -81,11 +81,13 @@ class UserPrompter:
             self._prompt_lock.close()
 
     @property
-    def is_present(self) -> bool:
+    def can_prompt(self) -> bool:
         """Whether there is a way to ask."""
-        return self._terminal is not None or (self._allowed and has_display() and bool(list_pinentries(self._recorded)))
+        return self._terminal is not None or (
+            self._allowed and has_display() and bool(list_pinentries(self._pinentry_path))
+        )
 
-    def require_presence(self) -> None:
+    def require_can_prompt(self) -> None:
         """Raise `LockedError` if nobody can be asked."""
         if not self._allowed:
             raise LockedError(
@@ -93,8 +95,10 @@ class UserPrompter:
                 hint="run the command in a terminal, without `--no-input` or FACTORYWAGER_INTERACTIVE=0",
             )
         if self._terminal is None and not has_display():
-            raise LockedError("cannot ask for the passphrase or PIN without a terminal or a display", hint=_IN_TERMINAL)
-        if self._terminal is None and not list_pinentries(self._recorded):
+            raise LockedError(
+                "cannot ask for the passphrase or PIN without a terminal or a display", hint=_USE_TERMINAL_HINT
+            )
+        if self._terminal is None and not list_pinentries(self._pinentry_path):
             raise _make_no_dialog_error("pinentry is not installed")
 
     def ask_secret(self, label: str) -> Secret:
@@ -152,15 +156,15 @@ class UserPrompter:
     def show_notice(self, text: str) -> None:
         """Show a line such as "Touch your key" now. Its dialog needs no answer, and stays until the next one."""
         self.show_message(text)
-        self.announce()
+        self.show_purpose()
 
-    def announce(self) -> None:
+    def show_purpose(self) -> None:
         """Show the purpose now, because the user may have to act without being asked a question."""
         if self._terminal is not None:
             with self._use_terminal(self._terminal):
                 return
         if self._allowed and has_display():
-            for path in list_pinentries(self._recorded):
+            for path in list_pinentries(self._pinentry_path):
                 self._close_notice()
                 with suppress(PlatformError):
                     self._notice = Pinentry(path)
@@ -178,12 +182,12 @@ class UserPrompter:
             yield terminal
 
     def _show_dialog(self, texts: Mapping[str, str], ask: Callable[[Pinentry], T]) -> T:
-        self.require_presence()
+        self.require_can_prompt()
         self._close_notice()
         texts = {**self._describe_dialog(), **texts}
         self._messages.clear()
         failures = []
-        for path in list_pinentries(self._recorded):
+        for path in list_pinentries(self._pinentry_path):
             try:
                 with pause_deadlines(), closing(Pinentry(path)) as dialog:
                     dialog.set_texts(texts)
@@ -206,7 +210,7 @@ def _make_no_dialog_error(reason: str) -> LockedError:
     package = "pinentry-mac" if sys.platform == "darwin" else "pinentry-gnome3 or pinentry-qt"
     return LockedError(
         f"cannot ask for the passphrase or PIN: there is no terminal, and {reason}",
-        hint=f"{_IN_TERMINAL}, or install {package}",
+        hint=f"{_USE_TERMINAL_HINT}, or install {package}",
     )
 
 

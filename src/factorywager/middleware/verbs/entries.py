@@ -26,10 +26,10 @@ def write(
     else:
         check_value(store, value)
         from ..best_practices import check_best_practices
-        from .protecting import encode_values
+        from .protecting import encrypt_if_protected
 
         check_best_practices(ref, value, operations.strict)
-        stored = yield from encode_values(operations, terms, ref.service, {ref.name: value})
+        stored = yield from encrypt_if_protected(operations, terms, ref.service, {ref.name: value})
         yield from store.set(ref, stored[ref.name], terms, options)
 
 
@@ -71,14 +71,14 @@ def write_many(
     operations: BaseOperations,
 ) -> Flow[None]:
     from ..best_practices import check_best_practices
-    from .protecting import encode_values
+    from .protecting import encrypt_if_protected
 
     check_options(store, options)
     non_empty: Mapping[str, Secret] = {name: value for name, value in values.items() if not value.empty}
     for name, value in non_empty.items():
         check_value(store, value)
         check_best_practices(Ref(service, name), value, operations.strict)
-    non_empty = yield from encode_values(operations, terms, service, non_empty)
+    non_empty = yield from encrypt_if_protected(operations, terms, service, non_empty)
     if isinstance(store, ability.WritesMany):
         yield from store.set_many(service, non_empty, terms, options)
     else:
@@ -97,14 +97,14 @@ def create_many(
     store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: BaseOperations
 ) -> Flow[Sequence[str]]:
     from ..best_practices import check_best_practices
-    from .protecting import encode_values
+    from .protecting import encrypt_if_protected
 
     if not isinstance(store, ability.CreatesMany):
         raise ArgumentValueError(f"the {store.name} store cannot create several secrets atomically")
     for name, value in values.items():
         check_value(store, value)
         check_best_practices(Ref(service, name), value, operations.strict)
-    values = yield from encode_values(operations, terms, service, values)
+    values = yield from encrypt_if_protected(operations, terms, service, values)
     return (yield from store.create_many(service, values, terms, PLAIN))
 
 

@@ -72,10 +72,10 @@ def _make_and_store(
             raise ArgumentValueError("Expected 'make' to return a value that is not empty")
         check_value(store, value)
         from ..best_practices import check_best_practices
-        from .protecting import encode_values
+        from .protecting import encrypt_if_protected
 
         check_best_practices(ref, value, operations.strict)
-        encoded = (yield from encode_values(operations, terms, ref.service, {ref.name: value}))[ref.name]
+        encoded = (yield from encrypt_if_protected(operations, terms, ref.service, {ref.name: value}))[ref.name]
         for _ in range(_TRIES):
             if isinstance(store, Creates):
                 yield from store.create(ref, encoded, terms, PLAIN)
@@ -165,17 +165,17 @@ def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Fl
 
 def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:
     from ...system.files import lock
-    from ...system.files.private import make_directory
+    from ...system.files.private import make_private_directory
 
     directory = state_directory()
     if directory is None:
         return None
-    yield Work(lambda: make_directory(directory), terms.deadline)
+    yield Work(lambda: make_private_directory(directory), terms.deadline)
     return (
         yield from lock.acquire(
             f"{directory}{os.sep}creating",
             terms.deadline,
-            busy="another process did not finish creating a secret",
+            busy_message="another process did not finish creating a secret",
             hint="check whether a keyring prompt is waiting for input",
         )
     )

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, AmbiguousError, ArgumentValueError, CorruptError, StoreError, UnavailableError
 from ...model import Ref, Secret
-from ...model.home import default_home
-from ...model.ref import PROTECTION, is_reserved
+from ...model.home import default_vault_directory
+from ...model.ref import PROTECTION_SERVICE, is_reserved
 from ...model.secret import find_protected, is_protected
-from ...stores.provider import is_native
+from ...stores.provider import is_system_keyring
 from . import list_entries
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ _UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)  # such a
 
 def can_protect(store: str) -> bool:
     """Return whether `fw protect` supports a store."""
-    return store == "vault" or is_native(store)
+    return store == "vault" or is_system_keyring(store)
 
 
 def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[dict[str, Secret]]:
@@ -49,15 +49,15 @@ def read_protected(store: Store, terms: Terms, service: str, names: Sequence[str
     return protected
 
 
-def encode_values(
+def encrypt_if_protected(
     operations: BaseOperations, terms: Terms, service: str, values: Mapping[str, Secret]
 ) -> Flow[Mapping[str, Secret]]:
     """Return what to write for these values: their stored forms if the entries are protected, else themselves."""
     store = operations.store.chosen
     assert store is not None
     if is_reserved(service):
-        if service == PROTECTION and not operations.caller.rehearsing:
-            mark_store(store.name)
+        if service == PROTECTION_SERVICE and not operations.caller.rehearsing:
+            mark_has_protected(store.name)
         return values
     already_encrypted = find_protected(values)
     if already_encrypted and not operations.uses_stored_form:
@@ -66,21 +66,23 @@ def encode_values(
             hint="use `fw secret copy` to copy a protected secret",
         )
     if already_encrypted and not operations.caller.rehearsing:
-        mark_store(store.name)
-    if operations.protects is False or not (operations.protects or _may_have_protected(operations, store.name)):
+        mark_has_protected(store.name)
+    if operations.protection_override is False or not (
+        operations.protection_override or _may_have_protected(operations, store.name)
+    ):
         return values
     if not can_protect(store.name):
         raise ArgumentValueError(f"the {store.name} store does not support protected secrets")
     plain = [name for name in values if name not in already_encrypted]
     existing = (yield from read_protected(store, terms, service, plain)) if plain else {}
-    to_encrypt = {name: values[name] for name in (plain if operations.protects else existing)}
+    to_encrypt = {name: values[name] for name in (plain if operations.protection_override else existing)}
     if not to_encrypt:
         return values
     from ..protection.encryption import encrypt_values
 
     encrypted = yield from encrypt_values(store, terms, service, to_encrypt, existing)
     for name, stored in encrypted.items():
-        operations.written[Ref(service, name)] = (hash(stored), hash(to_encrypt[name]))
+        operations.encrypted_hashes[Ref(service, name)] = (hash(stored), hash(to_encrypt[name]))
     return {**values, **encrypted}
 
 
@@ -101,11 +103,11 @@ def check_restore(operations: BaseOperations, store: Store, terms: Terms, ref: R
 def _may_have_protected(operations: BaseOperations, store: str) -> bool:
     """Whether to read an entry before writing it.
 
-    That costs a round trip to a keyring, so the library does it only if `mark_store` has marked that keyring.
+    That costs a round trip to a keyring, so the library does it only if `mark_has_protected` has marked that keyring.
     """
     if store == "vault":
         return True
-    if not is_native(store):
+    if not is_system_keyring(store):
         return False
     try:
         return operations.caller.command is not None or os.path.exists(_locate_mark(store))
@@ -113,15 +115,15 @@ def _may_have_protected(operations: BaseOperations, store: str) -> bool:
         return True
 
 
-def mark_store(store: str) -> None:
+def mark_has_protected(store: str) -> None:
     """Record that a keyring has protected entries."""
-    if is_native(store):
-        from ...system.files.private import create_private, make_directory
+    if is_system_keyring(store):
+        from ...system.files.private import create_private, make_private_directory
 
         with suppress(OSError, StoreError):  # it exists, or the home directory is read-only
-            make_directory(default_home())
+            make_private_directory(default_vault_directory())
             create_private(_locate_mark(store), b"")
 
 
 def _locate_mark(store: str) -> str:
-    return f"{default_home()}{os.sep}protected-{store}"
+    return f"{default_vault_directory()}{os.sep}protected-{store}"

@@ -88,7 +88,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         try:
             due = describe_due_dates(session, outcomes)
             warnings += _list_empty_secrets(outcomes)
-            groups = list(map(str, manifest.broken_groups(_list_present(outcomes), names)))
+            groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
             failure = _find_failure(session, outcomes)
             if failure is None and manifest.dotenvs:
                 from .check_files import try_delivery
@@ -108,7 +108,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         warnings = session.run(collect_warnings(current.resolver(session), warnings, offline=options.offline))
     for warning in warnings:
         session.output.warning(warning)
-    differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing))
+    differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
     base = "" if usage is None else _find_manifest_directory(session)
     report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
@@ -137,7 +137,7 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
         try:
             if not offline:
                 outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
-                member.require(outcomes, at_run=False)
+                member.require(outcomes, is_for_run=False)
                 if delivery_error := session.run(try_delivery(member, outcomes, warnings)):
                     delivery_error.message = f"{os.path.relpath(member.project.directory)}: {delivery_error.message}"
                     return count, delivery_error
@@ -179,7 +179,7 @@ def _list_names_to_check(session: Session, options: Options) -> list[str]:
 
 def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> FactoryWagerError | None:
     try:
-        current.resolver(session).require(outcomes, at_run=False)
+        current.resolver(session).require(outcomes, is_for_run=False)
     except FactoryWagerError as error:
         if isinstance(error, NotFoundError):
             from .team_advice import suggest_team_file

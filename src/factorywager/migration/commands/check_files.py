@@ -39,11 +39,11 @@ def try_delivery(
     )
     delivery = DotenvDelivery(resolver, request)
     for name, each in outcomes.items():
-        layout, is_line = resolver.dotenv.by_name.get(name), os.path.isabs(each.source or "")
-        if layout is not None and each.value is not None and not is_line and each.declaration.reaches("run"):
+        layout, is_line = resolver.dotenv.layout_by_variable.get(name), os.path.isabs(each.source or "")
+        if layout is not None and each.value is not None and not is_line and each.declaration.allows_delivery("run"):
             with each.value.bytes as view:
                 value = os.fsdecode(bytes(view))
-            if not delivery.routing.needs_reference(layout, name, value):  # `run` would update that line first
+            if not delivery.router.needs_reference(layout, name, value):  # `run` would update that line first
                 values[name] = value
     try:
         yield from delivery.compute_variables(values)

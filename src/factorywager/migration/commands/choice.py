@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...cli.project import current
 from ...errors import FactoryWagerError
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 from ...model.reference import is_reference
-from ...project.legacy_names import select_own_spellings
+from ...project.legacy_names import select_stored_verbatim
 from ...project.value_files import ValueFile
 from ..selection import (
     ChosenValue,
@@ -42,7 +42,7 @@ class MigrateChoice(NamedTuple):
 
     chosen: Sequence[ChosenValue]
     service: str
-    left: Sequence[SkippedValue]
+    skipped: Sequence[SkippedValue]
     named: frozenset[str]
     references: Sequence[str]
     is_explicit: bool
@@ -78,7 +78,7 @@ def choose_values(
     )
     chosen = select_values(sources, selection, destination.service)
     is_decided = options.all or options.secrets or options.map or options.only or options.from_env
-    if not is_decided and not options.dry_run and not options.json and session.at_terminal:
+    if not is_decided and not options.dry_run and not options.json and session.can_prompt_at_terminal:
         offered = [
             value
             for value in list_skipped_values(sources, [])
@@ -113,11 +113,13 @@ def apply_selection(
     chosen = session.run(
         reuse_earlier_entries(session.operations, service, chosen, {*selection.names, *selection.entries})
     )
-    declared = {key for key, entry in selection.entries.items() if entry == entry_name(key)} - selection.names.keys()
-    spelled = session.run(select_own_spellings(session.operations, service, declared))
+    declared = {
+        key for key, entry in selection.entries.items() if entry == variable_to_entry_name(key)
+    } - selection.names.keys()
+    spelled = session.run(select_stored_verbatim(session.operations, service, declared))
     chosen = [
         value._replace(name=value.found.key)
-        if value.found.key in spelled and value.name == entry_name(value.found.key)
+        if value.found.key in spelled and value.name == variable_to_entry_name(value.found.key)
         else value
         for value in chosen
     ]
@@ -130,7 +132,7 @@ def apply_selection(
     left = list_skipped_values(sources, chosen)
     named = frozenset((*options.only, *selection.names))
     if options.from_env:  # most of an environment is not secret
-        left = [value for value in left if value.reason or value.found.key in named]
+        left = [value for value in left if value.secret_reason or value.found.key in named]
     return MigrateChoice(
         chosen,
         service,
@@ -139,7 +141,7 @@ def apply_selection(
             for value in left
         ],
         named,
-        list(dict.fromkeys(found.key for source in sources for found in source.found if is_reference(found.value))),
+        list(dict.fromkeys(found.key for source in sources for found in source.values if is_reference(found.value))),
         is_explicit=bool(options.only) or options.from_env,
         is_confirmed=is_confirmed,
         selection=selection,
@@ -164,7 +166,7 @@ def _ask(session: Session, offered: Sequence[SkippedValue], preselected: set[str
     note("Found these variables (* = selected):")
     for number, key in enumerate(keys, 1):
         mark = "*" if key in preselected else " "
-        note(f"  {number:>{width}} {mark} {key}  ({describe_kind(first[key].reason)})")
+        note(f"  {number:>{width}} {mark} {key}  ({describe_kind(first[key].secret_reason)})")
     numbers = {str(number): key for number, key in enumerate(keys, 1)}
     while True:
         answer = session.prompts.line("Migrate which? Enter names or numbers, * for the selected, all or none", "*")

@@ -32,13 +32,13 @@ class ManifestPlan(NamedTuple):
         declared: the variables that it declares, at the latest when the migration is done.
         files: the manifest, if it is to be written.
         note: a note about that.
-        others: files of the project that have secrets, too.
+        other_secret_files: files of the project that have secrets, too.
     """
 
     declared: frozenset[str] = frozenset()
     files: Sequence[ManifestChange] = ()
     note: str = ""
-    others: Sequence[str] = ()
+    other_secret_files: Sequence[str] = ()
 
 
 def mark_undeclarable(source: ValueFile) -> ValueFile:
@@ -46,7 +46,7 @@ def mark_undeclarable(source: ValueFile) -> ValueFile:
     if source.format is None or source.format.name != "dotenv":
         return source
     return source._replace(
-        found=[each if is_declarable(each.key) else each._replace(origin=_UNDECLARABLE) for each in source.found]
+        values=[each if is_declarable(each.key) else each._replace(origin=_UNDECLARABLE) for each in source.values]
     )
 
 
@@ -64,10 +64,10 @@ def plan_manifest(
             return ManifestPlan()
         from .init import describe_written_manifest, draft_manifest
 
-        entries = {each.found.key: Ref(destination.base, each.name) for each in chosen}
+        entries = {each.found.key: Ref(destination.base_service, each.name) for each in chosen}
         sources = list_sources(chosen)
         draft = draft_manifest(
-            session, options, destination.folder, service=destination.base, read=sources, entries=entries
+            session, options, destination.folder, service=destination.base_service, sources=sources, entries=entries
         )
         declared = frozenset(entries) & draft.declarations.keys()
         others = _list_other_files(draft, destination, sources)

@@ -15,7 +15,7 @@ from ...project.dotenv.file_names import parse_profile
 from ...project.location import may_have_project
 from ...project.manifest_file import find_manifest_in
 from ...project.needs.declaration_drafts import DeclarationDrafts
-from ...project.needs.initial import name_subproject_service
+from ...project.needs.initial import derive_subproject_service
 from ...project.outcome import wipe_outcomes
 from ..importing.finding import may_include
 from ..project_services import ProjectServices, find_common_folder, is_settings_folder
@@ -36,7 +36,7 @@ class MigrationDestination(NamedTuple):
 
     Attributes:
         service: the service of the values.
-        base: the project's service; each profile has an additional one.
+        base_service: the project's service; each profile has an additional one.
         folder: the folder in which the search for the manifest begins, or that gets one.
         project: the folder's project; ``None`` if there is none yet.
         previous_service: the service of earlier values of the folder, if it is a different one.
@@ -46,7 +46,7 @@ class MigrationDestination(NamedTuple):
     """
 
     service: str
-    base: str
+    base_service: str
     folder: str
     project: Project | None = None
     previous_service: str | None = None
@@ -76,7 +76,7 @@ def find_destination(
         return MigrationDestination(session.service, session.service, cwd)
     profile = _infer_profile(session, sources) if options.declare else None
     project = _load_project(session, folder, profile)
-    if options.declare and project is None and not _has_programs(folder):
+    if options.declare and project is None and not _has_task_files(folder):
         folder = cwd
     services = ProjectServices.for_files([os.path.join(folder, ".env")], journals)
     if not options.declare and is_settings_folder(folder):
@@ -124,7 +124,9 @@ def find_destination(
         # the manifest is shared with teammates, whose shared service has other entries
         if options.declare and base in (services.derived, shared):
             subproject_service = (
-                name_subproject_service(parent_manifest, folder) if parent_manifest is not None and is_member else None
+                derive_subproject_service(parent_manifest, folder)
+                if parent_manifest is not None and is_member
+                else None
             )
             base = subproject_service or services.derived or shared
         service = f"{base}/{profile}" if profile else base
@@ -179,9 +181,9 @@ def _is_subproject(
     """
     if find_manifest_in(folder) is not None or services.previous == project.manifest.service:
         return False
-    if _has_programs(folder) or folder != os.path.realpath(os.curdir):
-        return _has_programs(folder)
-    names = [found.key for source in sources for found in source.found if found.key in project.manifest.declarations]
+    if _has_task_files(folder) or folder != os.path.realpath(os.curdir):
+        return _has_task_files(folder)
+    names = [found.key for source in sources for found in source.values if found.key in project.manifest.declarations]
     resolver = current.create_resolver(session, project)
     try:
         outcomes = session.run(resolver.resolve_all(names))
@@ -191,5 +193,5 @@ def _is_subproject(
     return any(each.value is not None for each in outcomes.values())
 
 
-def _has_programs(folder: str) -> bool:
+def _has_task_files(folder: str) -> bool:
     return any(os.path.lexists(os.path.join(folder, name)) for name in ("manage.py", *TASK_FILES))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict, get_args
 
-from ...cli.documents import Status, Writer
-from ...cli.schemas import DryRun, Moment, Schema
+from ...cli.documents import KeyringLibrary, Status
+from ...cli.schemas import DryRun, Schema, Timestamp
 
 
 class MigratedFile(TypedDict):
@@ -67,7 +67,7 @@ class Migrated(TypedDict):
     store: str
     dry_run: bool
     treatment: Literal["keep", "blank", "replace"]
-    undo_until: Moment | None
+    undo_until: Timestamp | None
     files: list[MigratedFile]
     entries: list[MigratedEntry]
     left: list[UnselectedValue]
@@ -137,8 +137,8 @@ class MigrationRun(TypedDict):
     """One migration that can be undone or was interrupted."""
 
     run: Annotated[str, Schema(description="ID of the migration; --run also accepts its last 8 characters")]
-    begun: Moment
-    undo_until: Moment
+    begun: Timestamp
+    undo_until: Timestamp
     state: Literal["done", "interrupted", "undoing interrupted"]
     service: str
     treatment: Literal["keep", "blank", "replace"]
@@ -159,7 +159,7 @@ class Adopted(TypedDict):
 
     service: str
     name: str
-    writer: Writer
+    writer: KeyringLibrary
     outcome: Annotated[
         Literal["new", "conflict", "adopted", "unchanged", "empty", "not-written"],
         Schema(
@@ -175,7 +175,7 @@ class NotAdopted(TypedDict):
     """An entry of another program that stays there."""
 
     service: str
-    writer: Writer
+    writer: KeyringLibrary
     why: str
 
 

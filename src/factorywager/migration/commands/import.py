@@ -41,7 +41,7 @@ from ..importing.batch import ImportBatch, plan_batch, run_batch
 from ..importing.choosing import ImportSelection
 from ..importing.gathering import ImportInput, gather_input
 from ..importing.onepassword import OpValue, find_op_values, read_op_values
-from ..importing.plaintext import describe_alternatives
+from ..importing.plaintext import describe_other_secret_files
 from ..importing.planning import ImportContext
 from ..importing.targets import ServiceDefaults
 from ..mcp.configs import is_mcp_file
@@ -100,7 +100,7 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 
 
 def _may_ask(session: Session, options: Options) -> bool:
-    return session.at_terminal and not (options.dry_run or options.json or options.yes)
+    return session.can_prompt_at_terminal and not (options.dry_run or options.json or options.yes)
 
 
 def _mention_mcp_configs(session: Session) -> None:
@@ -124,7 +124,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     try:
         gathered = session.run(gather_input(named, services, Deadline(options.timeout)))
     except NotFoundError:
-        for text in session.run(describe_alternatives(os.curdir)):
+        for text in session.run(describe_other_secret_files(os.curdir)):
             session.output.warning(text)
         raise
     if all(file.source.is_encrypted for file in gathered.files):
@@ -139,7 +139,7 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         return session.run(plan_batch(context, gathered.root, gathered.folders, session.settings.service))
 
     report = ImportReport(session, options, gathered, plan(context))
-    report.announce()
+    report.print_findings()
     if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
         context = context._replace(selection=context.selection._replace(only=chosen))
         report = ImportReport(session, options, gathered, plan(context), is_answered=True)
@@ -168,7 +168,7 @@ def _import_encrypted(
 ) -> Result[Any]:
     from .import_encrypted import decrypt_all, import_encrypted
 
-    if plain := [source.given for source in sources if not source.is_encrypted]:
+    if plain := [source.given_path for source in sources if not source.is_encrypted]:
         raise ArgumentValueError(
             f"{plain[0]} is not encrypted, so it cannot be imported together with sops files",
             hint="import the encrypted files and the other files separately",
@@ -202,7 +202,7 @@ def _resolve_op(session: Session, options: Options, gathered: ImportInput, *, ma
     ]
     if not wanted or not (options.resolve_op or (may_ask and ask_to_resolve(session, wanted))):
         return values
-    return [*values, *session.run(read_op_values(wanted, options.timeout, at_terminal=session.at_terminal))]
+    return [*values, *session.run(read_op_values(wanted, options.timeout, at_terminal=session.can_prompt_at_terminal))]
 
 
 def _read_selection(options: Options) -> ImportSelection:
@@ -219,7 +219,7 @@ def _get_profile(session: Session) -> str | None:
 def _make_context(session: Session, options: Options, gathered: ImportInput) -> ImportContext:
     other = session.store_override
     provider = None if "://" in (other or "") else other  # a comment cannot hold a store address
-    profile = None if gathered.root.file is None else _get_profile(session)
+    profile = None if gathered.root.manifest_file is None else _get_profile(session)
     survey = gathered.survey
     files = survey.list_loadable_files()
     return ImportContext(
@@ -229,8 +229,8 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
 
 def _check_names(session: Session, options: Options, sources: Sequence[ValueFile]) -> None:
     """Reject `--only` with a variable that no file has, and warn of such an `--except`."""
-    known_names = {found.key for source in sources for found in source.found}
-    files = ", ".join(source.given or "" for source in sources)
+    known_names = {found.key for source in sources for found in source.values}
+    files = ", ".join(source.given_path or "" for source in sources)
     if absent := [name for name in options.only if name not in known_names]:
         suggestion = suggest_name(absent[0], sorted(known_names))
         raise NotFoundError(

@@ -18,12 +18,12 @@ from ...project.sops_decryption import decrypt_file
 from ..importing.batch import undo_batch
 from ..importing.cautions import join_names
 from ..importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
-from ..importing.finding import find_owner, is_app, locate_file
+from ..importing.finding import find_app_folder, is_app, locate_file
 from ..importing.targets import find_project, find_target
 from ..transaction import MigrationProgress
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import describe_replaced, format_run, name_store
-from .migrated_document import build_migrated, describe_step
+from .import_report import describe_current_store, describe_replaced, format_run
+from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -38,7 +38,7 @@ def decrypt_all(session: Session, sources: Sequence[ValueFile]) -> list[ValueFil
     """The files with their decrypted values, each once."""
     timeout, unique = session.options.timeout, {source.path: source for source in sources}
     return [
-        require_flat(session.run(decrypt_file(source, timeout, at_terminal=session.at_terminal)))
+        require_flat(session.run(decrypt_file(source, timeout, at_terminal=session.can_prompt_at_terminal)))
         for source in unique.values()
     ]
 
@@ -59,12 +59,12 @@ def import_encrypted(
     plan = session.run(
         plan_encrypted(session.operations, target, sources, selection, profile, session.settings.service)
     )
-    _announce(session, plan, sources)
+    _print_findings(session, plan, sources)
     if (
         may_ask
         and plan.jobs
         and not (selection.include_all or selection.only)
-        and not confirm_step(session, f"Copy them to {name_store(session)}?")
+        and not confirm_step(session, f"Copy them to {describe_current_store(session)}?")
     ):
         return Result(text="Nothing was imported.")
     force = confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask and not force) or force
@@ -106,14 +106,14 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
     cwd = os.path.realpath(os.curdir)
     project = find_project(cwd)
     root = cwd if project is None else project.directory
-    folders = {find_owner(locate_file(source.given or ""), cwd) for source in sources}
+    folders = {find_app_folder(locate_file(source.given_path or ""), cwd) for source in sources}
     if len(folders) > 1:
         raise ArgumentValueError("these sops files belong to different apps", hint="import each app's files separately")
     folder = folders.pop()
     return folder if is_app(folder) else root
 
 
-def _announce(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile]) -> None:
+def _print_findings(session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile]) -> None:
     output, names = session.output, [value.found.key for value in plan.chosen]
     if names:
         output.note(f"Found {format_count(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
@@ -135,12 +135,10 @@ def _summarize(
     session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Iterator[str]:
     files, dry_run = _name_files(sources), session.dry_run
-    if not any(
-        job_progress.plan is not None and job_progress.plan.changes_something for job_progress in job_progresses
-    ):
+    if not any(job_progress.plan is not None and job_progress.plan.has_changes for job_progress in job_progresses):
         yield f"No new values to copy from {files}. Nothing was changed."
         return
-    summary = f"{format_count(len(plan.chosen), 'variable')} to {name_store(session)}"
+    summary = f"{format_count(len(plan.chosen), 'variable')} to {describe_current_store(session)}"
     yield f"Would copy {summary}." if dry_run else f"Copied {summary}, and left {files} unchanged."
     yield from describe_replaced(plan.jobs.values(), job_progresses, dry_run=dry_run)
     if plan.manifest is not None:
@@ -157,19 +155,21 @@ def _summarize(
 
 
 def _name_files(sources: Sequence[ValueFile]) -> str:
-    return join_names(source.given or "" for source in sources)
+    return join_names(source.given_path or "" for source in sources)
 
 
 def _make_document(
     session: Session, plan: EncryptedPlan, sources: Sequence[ValueFile], job_progresses: Sequence[MigrationProgress]
 ) -> Migrated:
-    return build_migrated(
+    return build_migration_document(
         session,
         job_progresses,
-        source=sources[0].given if len(sources) == 1 else None,
+        source=sources[0].given_path if len(sources) == 1 else None,
         service=next((job.service for job in plan.jobs.values()), plan.target.service),
         treatment="keep",
-        files=[{"file": each.given, "format": each.format and each.format.name, "outcome": "kept"} for each in sources],
+        files=[
+            {"file": each.given_path, "format": each.format and each.format.name, "outcome": "kept"} for each in sources
+        ],
         entries=[
             describe_step(job_progress, step, "the file's format", dry_run=session.dry_run)
             for job_progress in job_progresses
@@ -178,7 +178,7 @@ def _make_document(
         ],
         left=[
             {
-                "file": each.source.given,
+                "file": each.source.given_path,
                 "variable": each.found.key,
                 "line": None,
                 "looks_like": None,

@@ -23,15 +23,15 @@ from ...system.git import read_committed_file
 from ..importing.cautions import join_names
 from ..mcp.configs import McpConfig, is_mcp_file, parse_config
 from ..mcp.launching import choose_launcher, require_program
-from ..mcp.names import name_service
+from ..mcp.names import choose_mcp_service
 from ..mcp.planning import McpPlan, plan_mcp_import
 from ..mcp.tokens import McpToken, find_tokens
 from ..migrations import Migrator
 from ..transaction import MigrationProgress
 from . import migrate
 from .import_prompts import confirm_overwriting, confirm_step
-from .import_report import name_store
-from .migrated_document import build_migrated, describe_step
+from .import_report import describe_current_store
+from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -60,7 +60,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
     _check_names(session, options, [token for tokens in found for token in tokens])
     plans, batch, used_references = [], os.urandom(8).hex(), set[str]()
     for (config, raw), tokens in zip(files, found, strict=True):
-        service = session.settings.service if session.has_named_service else name_service(config.project)
+        service = session.settings.service if session.has_named_service else choose_mcp_service(config.project)
         named = session.options.store and session.settings.named_store
         store = named if config.project is None else session.store_override
         launcher = choose_launcher(config, locate_program(), store)
@@ -71,11 +71,11 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
         require_program()
     job_progresses, failure = [MigrationProgress() for _ in active], None
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
-        paths = {os.path.realpath(plan.config.given) for plan in plans}
+        paths = {os.path.realpath(plan.config.given_path) for plan in plans}
         migrate.check_interrupted(session, paths, session.run(migrations.list_journals()))
         for plan in plans:
-            _announce(session, plan)
-        question = f"Move to {name_store(session)}, and start these servers through `fw run`?"
+            _print_findings(session, plan)
+        question = f"Move to {describe_current_store(session)}, and start these servers through `fw run`?"
         if (
             active
             and may_ask
@@ -100,7 +100,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
         lambda: _make_document(session, plans, job_progresses),
         text=adapt_program_name("\n".join(map(escape_text, lines))) or None,
         failure=failure,
-        status=EXIT_FOUND if any(_list_stuck(plan) for plan in plans) else 0,
+        status=EXIT_FOUND if any(_list_unmovable(plan) for plan in plans) else 0,
     )
 
 
@@ -138,18 +138,18 @@ def _check_names(session: Session, options: McpOptions, tokens: Sequence[McpToke
         session.output.warning(f"no secret to exclude for {', '.join(absent)} in {files}")
 
 
-def _list_stuck(plan: McpPlan) -> list[McpToken]:
-    return [token for token in plan.left if token.problem != _EXCLUDED]
+def _list_unmovable(plan: McpPlan) -> list[McpToken]:
+    return [token for token in plan.skipped if token.problem != _EXCLUDED]
 
 
-def _announce(session: Session, plan: McpPlan) -> None:
-    output, file = session.output, plan.config.given
+def _print_findings(session: Session, plan: McpPlan) -> None:
+    output, file = session.output, plan.config.given_path
     if plan.moved:
         output.note(f"Found {format_count(len(plan.moved), 'secret')} in {file}:")
     for server in dict.fromkeys(token.server for token in plan.moved):
         output.note(f"  {server}: {join_names(token.name for token in plan.moved if token.server == server)}")
-    for problem in dict.fromkeys(token.problem for token in _list_stuck(plan)):
-        labels = [*dict.fromkeys(token.label for token in plan.left if token.problem == problem)]
+    for problem in dict.fromkeys(token.problem for token in _list_unmovable(plan)):
+        labels = [*dict.fromkeys(token.label for token in plan.skipped if token.problem == problem)]
         output.warning(f"{', '.join(labels)} {'stays' if len(labels) == 1 else 'stay'} in {file}: {problem}")
     committed = session.run(read_committed_file(file, Deadline(session.options.timeout))) if plan.moved else None
     if committed is not None:
@@ -161,16 +161,19 @@ def _announce(session: Session, plan: McpPlan) -> None:
 
 
 def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPlan]) -> Iterator[str]:
-    left = sum(len(plan.left) for plan in plans)
+    left = sum(len(plan.skipped) for plan in plans)
     if not done:
-        named = join_names(plan.config.given for plan in plans)
+        named = join_names(plan.config.given_path for plan in plans)
         yield "Nothing was moved." if left else f"No secrets to move in {named}. Nothing was changed."
         return
-    files = [plan.config.given for plan in done]
+    files = [plan.config.given_path for plan in done]
     secrets = format_count(sum(len(plan.moved) for plan in done), "secret")
     servers = format_count(sum(len({token.server for token in plan.moved}) for plan in done), "server")
     moved, wrapped = ("Would move", "wrap") if session.dry_run else ("Moved", "wrapped")
-    yield f"{moved} {secrets} from {join_names(files)} to {name_store(session)}, and {wrapped} {servers} in `fw run`."
+    yield (
+        f"{moved} {secrets} from {join_names(files)} to {describe_current_store(session)}, "
+        f"and {wrapped} {servers} in `fw run`."
+    )
     if left:
         yield f"{format_count(left, 'secret')} {'stays' if left == 1 else 'stay'} in plaintext."
     if not session.dry_run:
@@ -181,17 +184,17 @@ def _summarize(session: Session, plans: Sequence[McpPlan], done: Sequence[McpPla
 
 def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: Sequence[MigrationProgress]) -> Migrated:
     changed = {path for job_progress in job_progresses for path in job_progress.changed}
-    return build_migrated(
+    return build_migration_document(
         session,
         job_progresses,
-        source=plans[0].config.given if len(plans) == 1 else None,
+        source=plans[0].config.given_path if len(plans) == 1 else None,
         service=plans[0].service,
         treatment="replace",
         files=[
             {
-                "file": plan.config.given,
+                "file": plan.config.given_path,
                 "format": "toml" if plan.config.is_toml else "json",
-                "outcome": "replaced" if os.path.realpath(plan.config.given) in changed else "kept",
+                "outcome": "replaced" if os.path.realpath(plan.config.given_path) in changed else "kept",
             }
             for plan in plans
         ],
@@ -203,13 +206,13 @@ def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: S
         ],
         left=[
             {
-                "file": plan.config.given,
+                "file": plan.config.given_path,
                 "variable": token.label,
                 "line": None,
                 "looks_like": token.reason,
                 "why": token.problem,
             }
             for plan in plans
-            for token in plan.left
+            for token in plan.skipped
         ],
     )

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...cli.output import write_stderr
-from ...cli.secrets.reference_warnings import warn_of_sharing
+from ...cli.secrets.reference_warnings import warn_of_shared_entries
 from ...model import Ref
 from ...model.ref import escape_text
 from ..importing.cautions import join_names
 from ..transaction import describe_conflicts
-from .import_report import name_store
+from .import_report import describe_current_store
 from .labels import describe_kind
 
 if TYPE_CHECKING:
@@ -26,14 +26,16 @@ def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
     """The variables that the user wants to move; ``None`` for the proposed ones."""
     proposed = {move.found.key: move.reason for plan in batch.plans for move in plan.moves if move.is_new}
     while proposed:
-        question = f"Move {'it' if len(proposed) == 1 else 'them'} to {name_store(session)}? [Y/n/choose]"
+        question = f"Move {'it' if len(proposed) == 1 else 'them'} to {describe_current_store(session)}? [Y/n/choose]"
         answer = session.prompts.line(question, "").strip().lower()
         if answer in ("", "y", "yes"):
             break
         if answer in ("n", "no"):
             return frozenset()
         if answer in ("c", "choose"):
-            others = {each.name: each.reason for plan in batch.plans for each in plan.left if not each.must_stay}
+            others = {
+                each.name: each.secret_reason for plan in batch.plans for each in plan.skipped if not each.must_stay
+            }
             return _choose(session, proposed, others)
     return None
 
@@ -65,7 +67,7 @@ def confirm_step(session: Session, question: str) -> bool:
 
 def ask_to_replace(session: Session, migrations: Migrator, batch: ImportBatch, *, may_ask: bool) -> bool:
     """Whether the user agrees to replace stored values by those of the files."""
-    is_declared = any(plan.target.file is not None for plan in batch.plans)
+    is_declared = any(plan.target.manifest_file is not None for plan in batch.plans)
     return (may_ask or is_declared) and confirm_overwriting(session, migrations, batch.jobs, may_ask=may_ask)
 
 
@@ -85,7 +87,7 @@ def confirm_overwriting(session: Session, migrations: Migrator, jobs: Sequence[M
         conflicts = [step for step in steps if step.state == "conflict" and step.name not in replaces]
         if conflicts:
             paths = {value.source.path or "" for value in job.chosen}
-            warn_of_sharing(session, [Ref(job.service, step.name) for step in conflicts], paths)
+            warn_of_shared_entries(session, [Ref(job.service, step.name) for step in conflicts], paths)
             names |= {step.found.key: step.is_protected for step in conflicts}
     if not names or not may_ask:
         return False

@@ -10,7 +10,7 @@ from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
-from ...formats.document import OTHERS_STAY
+from ...formats.document import DUPLICATES_STAY_REMARK
 from ...formats.found import FoundValue
 from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
@@ -21,16 +21,16 @@ from ...project.dotenv.modes import is_loaded_in
 from ...system.git import read_committed_file
 from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
-from ..importing.choosing import COMMITTED, ImportCandidate
+from ..importing.choosing import COMMITTED_SKIP_REASON, ImportCandidate
 from ..importing.gathering import find_other_files
 from ..importing.plaintext import describe_leftovers
-from ..importing.reading import LineReading
+from ..importing.reading import ParsedValue
 from ..selection import STRAY_SECRET, find_secret_reason
 from ..start_command import find_start_command
 from ..transaction import MigrationProgress
 from ..unparsed import find_unparsed_secrets
 from .labels import describe_skip
-from .migrated_document import build_migrated, describe_step
+from .migrated_document import build_migration_document, describe_step
 
 if TYPE_CHECKING:
     from ...cli.options import DryRunOptions
@@ -45,7 +45,7 @@ _MAX_FILES: Final = 8  # files in a hint
 _DEPLOYED_MODES: Final = {"production", "staging", "preview"}
 _WIDTH: Final = 80  # columns of a usual terminal
 _EXPLANATIONS: Final = {
-    OTHERS_STAY: "its value is overridden and was not stored; delete that line",
+    DUPLICATES_STAY_REMARK: "its value is overridden and was not stored; delete that line",
     STRAY_SECRET: "a comment or command there seems to contain a secret; remove it by hand",
     OP_UNRESOLVED: "1Password references (op://) are read only with your consent; review them in the file, then run "
     "`fw import` in a terminal, or add --resolve-op",
@@ -81,16 +81,21 @@ class ImportReport:
         self._is_answered = is_answered
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
         is_explicit = bool(getattr(options, "files", ()))
-        left = [each for plan in batch.plans for each in (*plan.left, *_find_strays(plan, is_explicit=is_explicit))]
+        left = [
+            each
+            for plan in batch.plans
+            for each in (*plan.skipped, *_find_stray_secrets(plan, is_explicit=is_explicit))
+        ]
         self._left = [each for each in left if each.file.is_selected and each.found.value]
-        self._stuck = [each for each in self._left if self._is_stuck(each)]
+        self._unmovable = [each for each in self._left if self._is_unmovable(each)]
 
-    def announce(self) -> None:
+    def print_findings(self) -> None:
         """List the secrets, the values that stay in plaintext, and the changes in behavior."""
         if self._moved:
             files = join_names(move.file.display_path for move in self._moved)
             settings = sum(
-                each.reason is None or (each.is_committed and each.skip_reason == COMMITTED) for each in self._left
+                each.secret_reason is None or (each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON)
+                for each in self._left
             )
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
@@ -102,8 +107,8 @@ class ImportReport:
     def warn(self) -> None:
         """Warn of the secrets that stay, and of the changes in behavior."""
         reasons: dict[tuple[str, str], list[str]] = {}
-        for each in self._stuck:
-            name = f"an earlier line for {each.name}" if each.skip_reason == OTHERS_STAY else each.name
+        for each in self._unmovable:
+            name = f"an earlier line for {each.name}" if each.skip_reason == DUPLICATES_STAY_REMARK else each.name
             reasons.setdefault(
                 (each.file.display_path, _EXPLANATIONS.get(each.skip_reason) or describe_skip(each.skip_reason)), []
             ).append(name)
@@ -112,7 +117,7 @@ class ImportReport:
                 f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {explanation}"
             )
         for plan in self.batch.plans:
-            if any(move.text for move in plan.moves):
+            if any(move.replacement for move in plan.moves):
                 for text in list_cautions(plan, self._gathered.survey, self.batch.root.folder):
                     self._session.output.warning(text)
 
@@ -130,7 +135,7 @@ class ImportReport:
                 if done
                 else []
             )
-        status = EXIT_FOUND if self._stuck else 0
+        status = EXIT_FOUND if self._unmovable else 0
         text = adapt_program_name("\n".join(map(escape_text, lines)))
         return Result(self._build_document, text=text or None, failure=failure, status=status)
 
@@ -138,8 +143,8 @@ class ImportReport:
         for plan in self.batch.plans:
             undecided = [
                 each
-                for each in plan.left
-                if not self._only and each.name not in self._without and not self._is_stuck(each)
+                for each in plan.skipped
+                if not self._only and each.name not in self._without and not self._is_unmovable(each)
             ]
             yield from self._session.run(
                 describe_leftovers(undecided, DotenvLayout(plan.table, self._gathered.survey.top))
@@ -149,7 +154,7 @@ class ImportReport:
         """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""
         for plan in self.batch.plans:
             target, deadline = plan.target, Deadline(self._session.options.timeout)
-            is_new = plan.moves and target.file is not None and "dotenv" not in target.written
+            is_new = plan.moves and target.manifest_file is not None and "dotenv" not in target.manifest_tables
             change = self.batch.manifests.get(target.folder) if is_new else None
             if change is not None and self._session.run(read_committed_file(change.path, deadline)) is not None:
                 yield (
@@ -157,18 +162,20 @@ class ImportReport:
                     f"ask your teammates to upgrade before you commit it"
                 )
 
-    def _is_stuck(self, candidate: ImportCandidate) -> bool:
+    def _is_unmovable(self, candidate: ImportCandidate) -> bool:
         """Whether a value stays that the user expects to move."""
-        if candidate.skip_reason == COMMITTED:
+        if candidate.skip_reason == COMMITTED_SKIP_REASON:
             return False
         if self._only:
             return candidate.must_stay and candidate.name in self._only
-        is_secret = candidate.reason is not None or candidate.is_wanted
+        is_secret = candidate.secret_reason is not None or candidate.is_wanted
         return is_secret and candidate.must_stay and candidate.name not in self._without
 
     def _summarize(self) -> Iterator[str]:
-        batch, dry_run, store = self.batch, self._dry_run, name_store(self._session)
-        updated = [move.found.key for plan in batch.plans for move in plan.moves if move.text and not move.is_new]
+        batch, dry_run, store = self.batch, self._dry_run, describe_current_store(self._session)
+        updated = [
+            move.found.key for plan in batch.plans for move in plan.moves if move.replacement and not move.is_new
+        ]
         if self._moved:
             secrets = format_count(len(self._moved), "secret")
             sentences = [f"{'Would move' if dry_run else 'Moved'} {secrets} to {store}."]
@@ -183,10 +190,12 @@ class ImportReport:
             )
         if not batch.jobs:
             files = join_names(file.display_path for file in self._gathered.files)
-            is_left = self._is_answered or any(each.reason for each in self._left)
-            secrets = "secrets" if batch.root.file is None else "new secrets"
+            is_left = self._is_answered or any(each.secret_reason for each in self._left)
+            secrets = "secrets" if batch.root.manifest_file is None else "new secrets"
             yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
-            if defaults := [each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED]:
+            if defaults := [
+                each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON
+            ]:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
@@ -239,7 +248,7 @@ class ImportReport:
             if job_progress.plan is not None
             for step in job_progress.plan.steps
         ]
-        return build_migrated(
+        return build_migration_document(
             self._session,
             self.job_progresses,
             source=files[0].display_path if len(files) == 1 else None,
@@ -247,7 +256,7 @@ class ImportReport:
             treatment="replace",
             files=[
                 {"file": file, "format": "dotenv", "outcome": "replaced" if path in changed else "kept"}
-                for path, file in {step.source.path: step.source.given for _, step in steps}.items()
+                for path, file in {step.source.path: step.source.given_path for _, step in steps}.items()
             ],
             entries=[
                 describe_step(job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
@@ -258,7 +267,7 @@ class ImportReport:
                     "file": each.file.display_path,
                     "variable": each.name,
                     "line": each.found.line,
-                    "looks_like": each.reason,
+                    "looks_like": each.secret_reason,
                     "why": "--except" if each.name in self._without else each.skip_reason,
                 }
                 for each in self._left
@@ -281,22 +290,24 @@ def describe_replaced(
         yield f"{verb} the stored value of {join_names(names)}, for every checkout of this project."
 
 
-def _find_strays(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandidate]:
+def _find_stray_secrets(plan: FolderPlan, *, is_explicit: bool) -> Iterator[ImportCandidate]:
     """Secrets in comments, and in lines that a later one overrides.
 
     Args:
         is_explicit: whether the user has named the files, so that committed comments count too.
     """
     for file in plan.files:
-        source, reading = file.source, LineReading("", None)
-        for found in source.found:
+        source, reading = file.source, ParsedValue("", None)
+        for found in source.values:
             for reason in filter(
                 None, (find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values)
             ):
-                yield ImportCandidate(file, found, reading, reason, OTHERS_STAY, must_stay=True)
+                yield ImportCandidate(file, found, reading, reason, DUPLICATES_STAY_REMARK, must_stay=True)
         if file.is_selected and not os.path.basename(file.path).endswith(".example"):
             for line, reason in find_unparsed_secrets(source):
-                skip_reason = COMMITTED if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
+                skip_reason = (
+                    COMMITTED_SKIP_REASON if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
+                )
                 yield ImportCandidate(
                     file, FoundValue(f"line {line}", "?", line), reading, reason, skip_reason, must_stay=True
                 )
@@ -308,6 +319,6 @@ def format_run(session: Session, folders: Iterable[str]) -> str:
     return "fw run" if is_read else f"fw run{session.store_option}"
 
 
-def name_store(session: Session) -> str:
+def describe_current_store(session: Session) -> str:
     """The store in use, for a sentence."""
     return describe_store(session.store).replace("the keyring", "your keyring")

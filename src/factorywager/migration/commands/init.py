@@ -30,7 +30,7 @@ from ...project.needs.discovery import discover_variables
 from ...project.needs.initial import (
     InitialManifest,
     build_initial_manifest,
-    name_subproject_service,
+    derive_subproject_service,
     reject_existing_manifest,
 )
 
@@ -76,7 +76,7 @@ def draft_manifest(
     files: Sequence[str] = (),
     *,
     service: str | None = None,
-    read: Sequence[ValueFile] = (),
+    sources: Sequence[ValueFile] = (),
     entries: Mapping[str, Ref] | None = None,
 ) -> InitialManifest:
     """Draft a manifest for a directory.
@@ -84,7 +84,7 @@ def draft_manifest(
     Args:
         files: the files with the variables; if none is named, all that mention any.
         service: the project's, if that is known.
-        read: files that a migration takes values from.
+        sources: files that a migration takes values from.
         entries: those in which it stores these values, by variable.
     """
     parent_manifest = current.manifest(session)
@@ -94,11 +94,11 @@ def draft_manifest(
 
     with make_scan_progress(session.output) as progress:
         drafts = session.run(discover_variables(directory, files, Deadline(options.timeout), warn_skipped, progress))
-    for source in read:
+    for source in sources:
         drafts.add_value_file(source, example=False)
     _infer_stored_types(session, drafts)
     drafts.set_entries(entries or {})
-    subproject_service = None if parent_manifest is None else name_subproject_service(parent_manifest, directory)
+    subproject_service = None if parent_manifest is None else derive_subproject_service(parent_manifest, directory)
     service = (
         service
         or options.service

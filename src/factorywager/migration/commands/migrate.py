@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...cli.options import CommonOptions, DryRunOptions, flag, option, parse_new_name, remaining, repeated
 from ...cli.results import Result
-from ...cli.secrets.reference_warnings import warn_of_sharing
+from ...cli.secrets.reference_warnings import warn_of_shared_entries
 from ...cli.session import Session
 from ...cli.terminal import progress as line
 from ...cli.terminal.secret_input import read_password
@@ -49,14 +49,14 @@ from .choice import MigrateChoice, apply_selection, choose_values
 from .declare import mark_undeclarable, plan_manifest, write_initial_manifest
 from .destination import MigrationDestination, find_destination
 from .readers import offer_credential_helpers, warn_of_readers
-from .report import MigrateReport, list_names
+from .report import MigrateReport, format_name_list
 from .runs import (
     ask_for_migration,
     build_forget_result,
     build_list_result,
     build_undo_result,
     describe_interrupted,
-    locate_runs,
+    extend_selector_to_project,
 )
 
 if TYPE_CHECKING:
@@ -202,7 +202,11 @@ def _migrate(
         session.output.note("No .env file found. Reading the environment instead, as with --from-env.")
         options.from_env = True
     sources = [mark_undeclarable(each) if options.declare else each for each in _read_sources(session, options)]
-    if options.treatment is not FileTreatment.KEEP and session.at_terminal and not (options.dry_run or options.json):
+    if (
+        options.treatment is not FileTreatment.KEEP
+        and session.can_prompt_at_terminal
+        and not (options.dry_run or options.json)
+    ):
         sources = offer_credential_helpers(session, sources)
         if not sources:
             return Result()
@@ -234,10 +238,10 @@ def _migrate(
     other = session.store_override
     provider = None if "://" in (other or "") else other  # a reference cannot hold a store address
     if not chosen:
-        report.others = write_initial_manifest(session, options, destination, sources)
+        report.other_files = write_initial_manifest(session, options, destination, sources)
         return report.result()
     project = plan_manifest(session, options, chosen, destination)
-    report.others = project.others
+    report.other_files = project.other_secret_files
     job = MigrationJob(
         choice.service,
         chosen,
@@ -288,7 +292,8 @@ def _would_overwrite(
     foreign = find_entries_of_other_folders(plan, session.run(migrations.list_journals())) if plan.conflicts else []
     if foreign:
         session.output.warning(
-            f"{choice.service} already has a different value for {list_names(foreign)}, so this folder uses its own "
+            f"{choice.service} already has a different value for {format_name_list(foreign)}, so this folder uses its "
+            f"own "
             f"service, {fallback.service} (to overwrite instead, add `--service {choice.service} --force`)"
         )
     return bool(foreign)
@@ -299,8 +304,8 @@ def _confirm_overwriting(session: Session, options: Options, migrations: Migrato
     conflicts = [] if job.force else session.run(migrations.plan(job)).conflicts
     if conflicts:
         paths = {value.source.path or "" for value in job.chosen}
-        warn_of_sharing(session, [Ref(job.service, name) for name in conflicts], paths)
-    if not conflicts or not session.at_terminal or options.dry_run or options.json:
+        warn_of_shared_entries(session, [Ref(job.service, name) for name in conflicts], paths)
+    if not conflicts or not session.can_prompt_at_terminal or options.dry_run or options.json:
         return job
     message = (
         f"{'A different value is' if len(conflicts) == 1 else 'Different values are'} already stored for "
@@ -311,9 +316,13 @@ def _confirm_overwriting(session: Session, options: Options, migrations: Migrato
 
 def _plan_service_record(session: Session, destination: MigrationDestination) -> list[ManifestChange]:
     """The record of the folder's service, unless the user has named one, or the manifest has it."""
-    if session.has_named_service or destination.base == session.settings.service or destination.project is not None:
+    if (
+        session.has_named_service
+        or destination.base_service == session.settings.service
+        or destination.project is not None
+    ):
         return []
-    record = plan_service_record(destination.folder, destination.base)
+    record = plan_service_record(destination.folder, destination.base_service)
     return [] if record is None else [record]
 
 
@@ -324,9 +333,9 @@ def check_interrupted(session: Session, paths: set[str], journals: Sequence[Jour
         ConflictError: one is among these files.
     """
     for journal in journals:
-        if journal.unfinished and runs.list_known_paths(journal).isdisjoint(paths):
+        if journal.is_unfinished and runs.list_known_paths(journal).isdisjoint(paths):
             session.output.warning(describe_interrupted(journal))
-        elif journal.unfinished:
+        elif journal.is_unfinished:
             reject_interrupted(journal)
     for draft_path in list_unknown_drafts(paths, journals):
         session.output.warning(
@@ -340,7 +349,7 @@ def _resume(
     session: Session, options: Options, migrations: Migrator
 ) -> Result[Migrated | Reverted | Forgotten | MigrationRuns]:
     selector = _select_migrations(
-        session, options, [journal for journal in session.run(migrations.list_journals()) if journal.unfinished]
+        session, options, [journal for journal in session.run(migrations.list_journals()) if journal.is_unfinished]
     )
     with line.make_step_progress(session.output) as progress:
         if options.dry_run:
@@ -379,10 +388,12 @@ def _select_migrations(
 ) -> MigrationSelector:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
     folder = None if options.files or options.run else runs.get_real_cwd()
-    selector = locate_runs(MigrationSelector(options.run, options.files, folder, options.service), journals)
+    selector = extend_selector_to_project(
+        MigrationSelector(options.run, options.files, folder, options.service), journals
+    )
     if options.verb is MigrateAction.FORGET:
         selector = selector._replace(project_runs=frozenset())
-    if folder is None or selector.select(journals) or not session.at_terminal or options.json:
+    if folder is None or selector.select(journals) or not session.can_prompt_at_terminal or options.json:
         return selector
     others = selector._replace(folder=None).select(journals)
     return selector._replace(folder=None, run=ask_for_migration(session, others)) if others else selector
@@ -412,21 +423,21 @@ def _read_sources(session: Session, options: Options) -> list[ValueFile]:
             "--all with --from-env would store the whole environment",
             hint="specify the variables with --only or --map",
         )
-    return [value_files.from_environment()]
+    return [value_files.read_environment_values()]
 
 
 def _decrypt(session: Session, options: Options, source: ValueFile) -> ValueFile:
     from ...model.shell import quote_argument
     from ...project.sops_decryption import decrypt_file
 
-    quoted_name = quote_argument(source.given or "")
+    quoted_name = quote_argument(source.given_path or "")
     hint = (
         f"run `fw import {quoted_name}` to set up the project, "
         f"or `fw secret migrate {quoted_name}` to only copy the values"
     )
     if options.declare:  # the manifest's draft could quote a decrypted setting
-        session.output.warning(f"{source.given} is encrypted with sops, and --declare does not decrypt it; {hint}")
+        session.output.warning(f"{source.given_path} is encrypted with sops, and --declare does not decrypt it; {hint}")
         return source
     if options.treatment is not FileTreatment.KEEP:
-        raise ArgumentValueError(f"cannot remove values from {source.given}: it is encrypted with sops", hint=hint)
-    return session.run(decrypt_file(source, options.timeout, at_terminal=session.at_terminal)).source
+        raise ArgumentValueError(f"cannot remove values from {source.given_path}: it is encrypted with sops", hint=hint)
+    return session.run(decrypt_file(source, options.timeout, at_terminal=session.can_prompt_at_terminal)).source

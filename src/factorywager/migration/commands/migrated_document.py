@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}
 
 
-def build_migrated(
+def build_migration_document(
     session: Session,
     progresses: Iterable[MigrationProgress],
     *,
@@ -51,7 +51,7 @@ def describe_step(
 ) -> dict[str, Any]:
     """Return one of the document's ``entries``."""
     return {
-        "file": step.source.given,
+        "file": step.source.given_path,
         "variable": step.found.key,
         "name": step.name,
         "line": step.found.line,
@@ -63,6 +63,6 @@ def describe_step(
 
 def find_outcome(progress: MigrationProgress, step: MigrationStep, *, dry_run: bool) -> str:
     """Return what happened to one value, as in `MigratedEntry`."""
-    if step.name in progress.stored and step.writes:
+    if step.name in progress.stored and step.needs_write:
         return _OUTCOMES[step.state]
     return step.state if step.state != "new" or dry_run else "not-written"

@@ -45,7 +45,8 @@ def offer_credential_helpers(session: Session, sources: list[ValueFile]) -> list
     for source in sources:
         tool = find_helper_tool(source)
         question = (
-            f"{tool} can use fw as a credential helper. Set that up instead of writing references to {source.given}?"
+            f"{tool} can use fw as a credential helper. "
+            f"Set that up instead of writing references to {source.given_path}?"
         )
         if tool is None or not session.prompts.confirm(question):
             remaining.append(source)
@@ -131,12 +132,12 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
             if message is not None:
                 tool = find_helper_tool(source)
                 suggestion = f"; run `fw integrate {tool}` to use the store instead" if tool else ""
-                output.warning(f"{source.given}: {message}{suggestion}")
+                output.warning(f"{source.given_path}: {message}{suggestion}")
             if source.format.name == "shell" and treatment is FileTreatment.REPLACE:
-                _warn_of_mentions(output, source.path, source.given or "")
+                _warn_of_direct_readers(output, source.path, source.given_path or "")
 
 
-def _warn_of_mentions(output: Output, path: str, filename: str) -> None:
+def _warn_of_direct_readers(output: Output, path: str, filename: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
     from ...model.home import user_home
     from ...system.repositories import find_worktree_root

@@ -11,7 +11,7 @@ from ...cli.project import current
 from ...cli.results import Result, Table
 from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
-from ...formats.document import OTHERS_STAY
+from ...formats.document import DUPLICATES_STAY_REMARK
 from ...model.plurals import join_first
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
@@ -23,7 +23,7 @@ from ..runs import belongs_to_folder, get_real_cwd
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
 from .labels import describe_kind, describe_skip
-from .migrated_document import build_migrated, describe_step, find_outcome
+from .migrated_document import build_migration_document, describe_step, find_outcome
 from .readers import warn_of_readers
 from .starts import StartAdvice
 
@@ -38,8 +38,8 @@ if TYPE_CHECKING:
 
 _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}
 
-_UNREMARKABLE: Final = ("configuration", "empty", "not taken", "--except")
-_REFERENCES: Final = ("is already a reference", "are already references")
+_UNREPORTED_SKIP_REASONS: Final = ("configuration", "empty", "not taken", "--except")
+_ALREADY_REFERENCE_PHRASES: Final = ("is already a reference", "are already references")
 _MAX_NAMES: Final = 8  # names in one note
 
 
@@ -52,7 +52,7 @@ class MigrateReport:
 
     Attributes:
         progress: the changes so far; the migration fills it.
-        others: files of the project that have secrets, too.
+        other_files: files of the project that have secrets, too.
     """
 
     def __init__(
@@ -69,10 +69,10 @@ class MigrateReport:
         self._treatment = treatment
         self._sources = list_sources(choice.chosen)
         self._choice = choice
-        self._left = choice.left
+        self._left = choice.skipped
         self._dry_run = dry_run
         self.progress = MigrationProgress()
-        self.others: Sequence[str] = ()
+        self.other_files: Sequence[str] = ()
 
     def warn(self, plan: MigrationPlan) -> None:
         """Warn of oddities of the chosen values, and report those that are left, before anything is written."""
@@ -83,15 +83,15 @@ class MigrateReport:
             for remark in step.found.remarks:
                 keys_by_remark.setdefault(remark, []).append(f"{step.found.key}{line}")
         for remark, keys in keys_by_remark.items():
-            output.warning(f"{list_names(keys)}: {remark}")
+            output.warning(f"{format_name_list(keys)}: {remark}")
         for state, reason in (("empty", "empty"), ("reference", "already a reference")):
             skipped = list(dict.fromkeys(step.found.key for step in plan.steps if step.state == state))
             if skipped:
-                output.note(f"Skipped {list_names(skipped)}: {reason}.")
+                output.note(f"Skipped {format_name_list(skipped)}: {reason}.")
         for note in self._describe_skipped():
             output.note(note)
         if not self._choice.is_confirmed:
-            warn_of_readers(output, plan.references, self._treatment)
+            warn_of_readers(output, plan.files_with_references, self._treatment)
 
     def result(self, failure: BaseException | None = None) -> Result[Any]:
         """The report, after a success or a failure."""
@@ -99,10 +99,17 @@ class MigrateReport:
         notes: list[str] = []
         if not steps:
             notes = [
-                *([f"{_format_names_with(self._choice.references, *_REFERENCES)}."] if self._choice.references else []),
+                *(
+                    [f"{_format_names_with(self._choice.references, *_ALREADY_REFERENCE_PHRASES)}."]
+                    if self._choice.references
+                    else []
+                ),
                 *self._describe_skipped(),
                 self._describe_no_migration(),
-                *(f"To move the secrets in {file}, run `fw import {quote_argument(file)}`." for file in self.others),
+                *(
+                    f"To move the secrets in {file}, run `fw import {quote_argument(file)}`."
+                    for file in self.other_files
+                ),
             ]
         elif failure is None and not self._dry_run:
             notes = list(self._list_final_notes())
@@ -128,25 +135,29 @@ class MigrateReport:
         keys_by_reason: dict[str, list[str]] = {}
         migrated = {skipped.found.key for skipped in choice.chosen}  # `warn` has reported these
         for skipped in self._left:
-            if skipped.skip_reason in _UNREMARKABLE or (
-                skipped.skip_reason == OTHERS_STAY and skipped.found.key in migrated
+            if skipped.skip_reason in _UNREPORTED_SKIP_REASONS or (
+                skipped.skip_reason == DUPLICATES_STAY_REMARK and skipped.found.key in migrated
             ):
                 continue
-            if not choice.is_explicit or (skipped.must_stay and skipped.reason) or skipped.found.key in choice.named:
+            if (
+                not choice.is_explicit
+                or (skipped.must_stay and skipped.secret_reason)
+                or skipped.found.key in choice.named
+            ):
                 keys_by_reason.setdefault(skipped.skip_reason, []).append(skipped.found.key)
         plain = list(
             dict.fromkeys(skipped.found.key for skipped in self._left if skipped.skip_reason == "configuration")
         )
         if plain and not (choice.is_explicit or choice.is_confirmed):
-            yield f"Skipped {list_names(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
+            yield f"Skipped {format_name_list(plain)}: not secret. Use --all or --only VARIABLE to migrate settings."
         for reason, keys in keys_by_reason.items():
-            yield f"Skipped {list_names(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
+            yield f"Skipped {format_name_list(list(dict.fromkeys(keys)))}: {describe_skip(reason)}."
 
     def _describe_no_migration(self) -> str:
         if self._find_exit_status():
             return "Nothing was migrated."
         if self._choice.references and not any(
-            skipped.reason or skipped.skip_reason == OTHERS_STAY for skipped in self._left
+            skipped.secret_reason or skipped.skip_reason == DUPLICATES_STAY_REMARK for skipped in self._left
         ):
             return "Nothing to migrate: every secret is already a reference."
         return "Nothing to migrate."
@@ -158,7 +169,7 @@ class MigrateReport:
             return EXIT_FOUND
         if choice.is_explicit:
             return 0
-        stays = (skipped for skipped in self._left if skipped.reason and skipped.skip_reason != "--except")
+        stays = (skipped for skipped in self._left if skipped.secret_reason and skipped.skip_reason != "--except")
         return EXIT_FOUND if any(skipped.must_stay or not choice.is_confirmed for skipped in stays) else 0
 
     def _list_final_notes(self) -> Iterator[str]:
@@ -172,15 +183,15 @@ class MigrateReport:
                 )
             for source in self._sources:
                 encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
-                if source.given is not None and source.path not in self.progress.changed and not encrypted:
+                if source.given_path is not None and source.path not in self.progress.changed and not encrypted:
                     deletion = "Delete those lines once your tools read from the store."
                     advice = (
                         deletion
-                        if any(found.places for found in source.found)
+                        if any(found.slots for found in source.values)
                         else "Anyone who can read the file can see them."
                     )
-                    yield f"{source.given} still contains the values in plaintext. {advice}"
-            changed = [source.given or "" for source in self._sources if source.path in self.progress.changed]
+                    yield f"{source.given_path} still contains the values in plaintext. {advice}"
+            changed = [source.given_path or "" for source in self._sources if source.path in self.progress.changed]
             if changed:
                 yield from self._describe_change(plan, ", ".join(changed))
             yield from self._describe_git_history(plan)
@@ -193,8 +204,8 @@ class MigrateReport:
                 yield (
                     f"To use these secrets, pass `--store {self._session.store_override}` or set FACTORYWAGER_STORE."
                 )
-        if self.others:
-            yield f"Found more secrets in {', '.join(self.others)}. To move them, run `fw import FILE`."
+        if self.other_files:
+            yield f"Found more secrets in {', '.join(self.other_files)}. To move them, run `fw import FILE`."
         if plan is not None and not plan.moves:
             yield "Nothing was changed: every value is empty or already a reference."
         if journal is None and not self.progress.stored and plan is not None and plan.moves and self._given is not None:
@@ -212,7 +223,7 @@ class MigrateReport:
                 committed = self._session.run(read_committed_file(source.path, Deadline(self._session.options.timeout)))
                 values = (step.found.value for step in plan.moves.values() if step.source is source)
                 if committed is not None and any(each.encode(errors="surrogateescape") in committed for each in values):
-                    found.append(source.given or "")
+                    found.append(source.given_path or "")
         if found:
             yield (
                 f"The values are still in the git history of {', '.join(found)}. Run `fw scan` to see which ones to "
@@ -231,7 +242,7 @@ class MigrateReport:
         """What happened to the changed files, and how to get the values now."""
         if self._treatment is FileTreatment.BLANK:
             return f"Removed the values from {files}.", self._advise_on_blanks()
-        references = "references (fw://…)" if plan.references else "commented-out references"
+        references = "references (fw://…)" if plan.files_with_references else "commented-out references"
         return f"Replaced the secrets in {files} with {references}.", self._advise_on_references()
 
     @cached_property
@@ -248,7 +259,7 @@ class MigrateReport:
     def _advise_on_references(self) -> str:
         """The command that follows the references in the files, as a sentence."""
         if self._start_advice:
-            return self._start_advice[0].command()
+            return self._start_advice[0].describe_command()
         if any(source.format is not None and source.format.name in ("shell", "fish") for source in self._sources):
             return "Open a new shell, then start your app with `fw run -- COMMAND`."
         return "Only `fw get` and HybridConfig resolve these references."
@@ -258,7 +269,11 @@ class MigrateReport:
         if not self._start_advice:
             return "Tools that used them must now read from the store."
         first = self._start_advice[0]
-        return first.command() if first.has_project else f"Run `fw project init` first. {first.command()}"
+        return (
+            first.describe_command()
+            if first.has_project
+            else f"Run `fw project init` first. {first.describe_command()}"
+        )
 
     def _format_undo_command(self, journal: Journal[FileRecord]) -> str:
         """The command that undoes a migration from the current folder."""
@@ -273,16 +288,16 @@ class MigrateReport:
         return " ".join(words)
 
     def _build_document(self, steps: Sequence[MigrationStep]) -> Migrated:
-        files = [source for source in self._sources if source.given is not None]
-        return build_migrated(
+        files = [source for source in self._sources if source.given_path is not None]
+        return build_migration_document(
             self._session,
             [self.progress],
-            source=files[0].given if len(files) == 1 else self._only_given(),
+            source=files[0].given_path if len(files) == 1 else self._get_single_given_path(),
             service=self._choice.service,
             treatment=str(self._treatment),
             files=[
                 {
-                    "file": source.given,
+                    "file": source.given_path,
                     "format": None if source.format is None else source.format.name.partition(":")[0],
                     "outcome": _FILE_OUTCOMES[self._treatment] if source.path in self.progress.changed else "kept",
                 }
@@ -294,10 +309,10 @@ class MigrateReport:
             ],
             left=[
                 {
-                    "file": skipped.source.given,
+                    "file": skipped.source.given_path,
                     "variable": skipped.found.key,
                     "line": skipped.found.line,
-                    "looks_like": skipped.reason,
+                    "looks_like": skipped.secret_reason,
                     "why": skipped.skip_reason,
                 }
                 for skipped in self._left
@@ -305,13 +320,13 @@ class MigrateReport:
             starts=[each for start_advice in self._start_advice for each in start_advice.document()],
         )
 
-    def _only_given(self) -> str | None:
+    def _get_single_given_path(self) -> str | None:
         return self._given[0] if self._given is not None and len(self._given) == 1 else None
 
     def _build_table(self, steps: Sequence[MigrationStep]) -> Table:
         columns = {"VARIABLE": [step.found.key for step in steps], "SECRET": [step.name for step in steps]}
         if len(self._sources) > 1:
-            columns = {"FILE": [step.source.given or "-" for step in steps]} | columns
+            columns = {"FILE": [step.source.given_path or "-" for step in steps]} | columns
         if self._dry_run:
             columns["LOOKS LIKE"] = [_describe_step_kind(step) for step in steps]
             columns["FINGERPRINT"] = [step.fingerprint[:SHOWN_DIGITS] for step in steps]
@@ -321,7 +336,7 @@ class MigrateReport:
 
 def _is_selectable(skipped: SkippedValue) -> bool:
     """Whether this looks like a secret that an option would take."""
-    return skipped.reason is not None and not skipped.must_stay and skipped.skip_reason != "--except"
+    return skipped.secret_reason is not None and not skipped.must_stay and skipped.skip_reason != "--except"
 
 
 def _describe_step_kind(step: MigrationStep) -> str:
@@ -330,10 +345,10 @@ def _describe_step_kind(step: MigrationStep) -> str:
     return describe_kind(find_secret_reason(step.source, step.found))
 
 
-def list_names(keys: Sequence[str]) -> str:
+def format_name_list(keys: Sequence[str]) -> str:
     """Names for a sentence: all of them if they are few, else the first, and how many more there are."""
     return join_first(keys, _MAX_NAMES)
 
 
 def _format_names_with(keys: Sequence[str], singular: str, plural: str) -> str:
-    return f"{list_names(keys)} {singular if len(keys) == 1 else plural}"
+    return f"{format_name_list(keys)} {singular if len(keys) == 1 else plural}"

@@ -12,7 +12,7 @@ from ...model.plurals import format_count
 from ...records.journal import Stage
 from ..checkout import find_checkout
 from ..leftover_drafts import list_remaining_drafts
-from ..moves import find_moves, select_own
+from ..moves import find_relocated_migrations, select_project_journals
 from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
@@ -41,15 +41,18 @@ def build_list_result(session: Session, journals: Sequence[Journal[FileRecord]])
     )
 
 
-def locate_runs(selector: MigrationSelector, journals: Sequence[Journal[FileRecord]]) -> MigrationSelector:
+def extend_selector_to_project(
+    selector: MigrationSelector, journals: Sequence[Journal[FileRecord]]
+) -> MigrationSelector:
     """Extend a selector to the migrations of the enclosing project, even if the project has moved since."""
     if not journals:
         return selector
     checkout = find_checkout(get_real_cwd())
-    selector = selector._replace(moves=find_moves(journals, checkout))
+    selector = selector._replace(moves=find_relocated_migrations(journals, checkout))
     return selector._replace(
         project_runs=frozenset(
-            journal.identity for journal in select_own(selector.locate(journals), checkout, get_real_cwd())
+            journal.identity
+            for journal in select_project_journals(selector.update_moved_paths(journals), checkout, get_real_cwd())
         )
     )
 
@@ -170,7 +173,7 @@ def _describe_run(journal: Journal[FileRecord]) -> MigrationRun:
         "treatment": str(journal.items[0].treatment),
         "files": [file.path for file in journal.items],
         "entries": _list_entry_names(journal),
-        "left_over": list_remaining_drafts(journal) if journal.unfinished else [],
+        "left_over": list_remaining_drafts(journal) if journal.is_unfinished else [],
     }
     return cast("MigrationRun", run)
 

@@ -93,10 +93,10 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     if has_files:
         from .setup_files import (
             add_blank_lines,
-            adopt_checkout,
             apply_dotenv_lines,
             copy_examples,
-            link_lines,
+            link_stored_secrets,
+            mark_checkout_imported,
             report_new_keys,
         )
 
@@ -128,13 +128,15 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
                 each for each in to_prompt if each.name in setup.skipped and each.status is ValueStatus.MISSING_REQUIRED
             ]
             add_blank_lines(
-                session, resolver, [each.name for each in still_missing if resolver.destination(each.declaration)]
+                session,
+                resolver,
+                [each.name for each in still_missing if resolver.find_writable_store(each.declaration)],
             )
     finally:
         if may_edit:
-            setup.has_edited_files |= link_lines(session, resolver, [*options.names, *dict(setup.stored)])
+            setup.has_edited_files |= link_stored_secrets(session, resolver, [*options.names, *dict(setup.stored)])
     if is_done:
-        adopt_checkout(session, resolver)
+        mark_checkout_imported(session, resolver)
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
     if options.names:
@@ -172,7 +174,7 @@ class _Setup:
             statuses.add(ValueStatus.MISSING_OPTIONAL)
         for outcome in outcomes:
             declaration = outcome.declaration
-            if outcome.status is ValueStatus.WOULD_ASK and self._resolver.destination(declaration) is not None:
+            if outcome.status is ValueStatus.WOULD_ASK and self._resolver.find_writable_store(declaration) is not None:
                 yield outcome  # once it is stored, runs do not prompt
             elif outcome.status in statuses and declaration.compose is None:
                 yield outcome
@@ -181,7 +183,7 @@ class _Setup:
         """Ask for the values that group rules require: each member in turn, until the rule holds."""
         manifest = self._resolver.manifest
         present = {name for name, each in outcomes.items() if each.is_present} | {name for name, _ in self.stored}
-        for group in manifest.broken_groups(present, list(outcomes)):
+        for group in manifest.find_violated_groups(present, list(outcomes)):
             if group.rule == "at_most_one" or (group.rule == "exactly_one" and group.present):
                 continue  # there is too much, and nothing to ask for
             self._session.output.note(str(group))
@@ -194,7 +196,7 @@ class _Setup:
     def report_already_set(self, present: Sequence[ValueOutcome]) -> None:
         """Print the commands that replace values that were named and exist: `setup` does not ask for them."""
         for outcome in present:
-            destination = self._resolver.destination(outcome.declaration)
+            destination = self._resolver.find_writable_store(outcome.declaration)
             if destination is not None:
                 ref = self._session.run(destination.choose_replacement_ref(outcome.declaration))
                 store = destination.operations.name
@@ -214,7 +216,7 @@ class _Setup:
             note(f"  {line}")
         if outcome.status is ValueStatus.INVALID:
             note(f"  The current value is invalid: {outcome.problem}")
-        destination = self._resolver.destination(declaration)
+        destination = self._resolver.find_writable_store(declaration)
         if destination is None:
             note(
                 f"  This variable is not read from a store. Set it in "
@@ -265,7 +267,7 @@ class _Setup:
 
     def _ask_for_value(self, declaration: Declaration) -> Secret | None:
         """A valid value; ``None`` if the user skipped it."""
-        if len(self._options.names) == 1 and not self._session.at_terminal and not os.isatty(0):
+        if len(self._options.names) == 1 and not self._session.can_prompt_at_terminal and not os.isatty(0):
             value = read_secret(self._session, "-", declaration.variable)
             problem = find_value_problem(declaration, value)
             if problem is not None:
@@ -305,7 +307,7 @@ class _Setup:
         outcomes = self._session.run(self._resolver.resolve_all(self._names, files_first=not self._options.names))
         wipe_outcomes(outcomes)
         try:
-            self._resolver.require(outcomes, at_run=False)
+            self._resolver.require(outcomes, is_for_run=False)
         except FactoryWagerError as error:
             setup, explain = (format_profile_command(self._resolver.manifest, each) for each in ("setup", "explain"))
             error.hint = f"run `{setup}` to try again, or `{explain} NAME` to see where a variable is looked up"

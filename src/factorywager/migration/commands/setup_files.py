@@ -39,7 +39,7 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
     """Adjust outcomes for prompting: a sample counts as missing, and a line built from others is skipped."""
     kept = {}
     for name, outcome in outcomes.items():
-        layout = resolver.dotenv.by_name.get(name)
+        layout = resolver.dotenv.layout_by_variable.get(name)
         primary_file = None if layout is None else layout.find_primary_file(name)
         if layout is None or primary_file is None or primary_file.lines[name].form != "value":
             kept[name] = outcome
@@ -49,15 +49,19 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
     return kept
 
 
-def link_lines(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
+def link_stored_secrets(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
     """Replace the samples of stored secrets in the dotenv files, as `plan_links` says; returns whether any were."""
     has_linked = False
     dotenv = resolver.dotenv
-    outcomes = session.run(resolver.resolve_all(list(dotenv.by_name)))
+    outcomes = session.run(resolver.resolve_all(list(dotenv.layout_by_variable)))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
     values = reveal_and_wipe(outcomes)
     for layout in dotenv.layouts:
-        stored = {name: value for name, value in values.items() if name in is_stored and dotenv.by_name[name] is layout}
+        stored = {
+            name: value
+            for name, value in values.items()
+            if name in is_stored and dotenv.layout_by_variable[name] is layout
+        }
         deadline = Deadline(session.options.timeout)
         for change, names in session.run(plan_links(layout, resolver.manifest, stored, wanted, deadline)):
             change.write()
@@ -72,7 +76,7 @@ def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]
     manifest, dotenv = resolver.manifest, resolver.dotenv
     if manifest.profiles[-1] != DEFAULT_PROFILE:  # a line in .env would count for every profile
         return
-    unused = [name for name in skipped if not (manifest.origin(name, "required") or dotenv.find_disabled(name))]
+    unused = [name for name in skipped if not (manifest.origin(name, "required") or dotenv.find_disabling_file(name))]
     for layout in dotenv.layouts:
         if change := session.run(plan_blanks(layout, unused, Deadline(session.options.timeout))):
             change.write()
@@ -80,7 +84,7 @@ def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]
     del resolver.dotenv
 
 
-def adopt_checkout(session: Session, resolver: Resolver) -> None:
+def mark_checkout_imported(session: Session, resolver: Resolver) -> None:
     """Record each folder's service, as an import does, and warn about dotenv lines that hide a stored value."""
     for folder in (layout.table.directory for layout in resolver.dotenv.layouts):
         if find_folder_service(folder, above=False) is None:
@@ -88,7 +92,7 @@ def adopt_checkout(session: Session, resolver: Resolver) -> None:
             if change is not None:
                 change.write()
     del resolver.dotenv
-    for warning in session.run(find_hiding_lines(resolver, resolver.dotenv.by_name)):
+    for warning in session.run(find_hiding_lines(resolver, resolver.dotenv.layout_by_variable)):
         session.output.warning(warning)
 
 

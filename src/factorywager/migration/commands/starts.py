@@ -24,7 +24,9 @@ if TYPE_CHECKING:
     from .documents import StartCommandEdit
 
 _WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
-_USUAL: Final = re.compile(r"\.env(?:\.local|\.development(?:\.local)?)?")  # the files that programs read by default
+_DEFAULT_DOTENV_NAME: Final = re.compile(
+    r"\.env(?:\.local|\.development(?:\.local)?)?"
+)  # the files that programs read by default
 _MAX_LINES: Final = 5  # lines that are shown; --json has all of them
 
 
@@ -33,16 +35,17 @@ class StartAdvice(NamedTuple):
 
     Attributes:
         folder: the folder in which to type the command, from here; empty for this one.
-        run: the prefix for a command in that folder, such as ``fw run --``.
+        run_prefix: the prefix for a command in that folder, such as ``fw run --``.
         start: the command that starts the project in the file's folder; ``None`` if it is not known.
-        edits: the lines to change in tools that `run` cannot reach.
-        undeclared: variables that the manifest does not declare, so that `run` does not give them; ``None`` if there is
+        edits: the lines to change in tools that `run_prefix` cannot reach.
+        undeclared: variables that the manifest does not declare, so that `run_prefix` does not give them; ``None`` if
+        there is
             no project.
         exclusive_file: the file, if its programs ignore other sources while it exists (Wrangler's ``.dev.vars``).
     """
 
     folder: str
-    run: str
+    run_prefix: str
     start: str | None
     edits: Sequence[SuggestedEdit]
     undeclared: Sequence[str] | None
@@ -51,7 +54,7 @@ class StartAdvice(NamedTuple):
     @classmethod
     def for_file(cls, session: Session, source: ValueFile, plan: MigrationPlan) -> StartAdvice:
         """The advice for a `.env` file that was changed."""
-        path = os.path.abspath(source.given or "")  # the path that programs use: it may be a link
+        path = os.path.abspath(source.given_path or "")  # the path that programs use: it may be a link
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
         folder, file = os.path.split(path)
         undeclared = _list_undeclared(session, folder, variables)
@@ -62,27 +65,27 @@ class StartAdvice(NamedTuple):
             words.append("--env-file {}")
         prefix = " ".join([*words, "--"])
         edits = find_edits(path, variables, "factorywager " + prefix.replace("{}", quote(file)))
-        start = find_start_command(folder) if _USUAL.fullmatch(file) else None
+        start = find_start_command(folder) if _DEFAULT_DOTENV_NAME.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
         where = "" if is_here else os.path.relpath(folder)
         if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
             start = None  # the command is typed here, and that one works only there
-        exclusive_file = source.given if file.startswith(_WRANGLER_FILE) else None
-        command = "fw " + prefix.replace("{}", quote_argument(source.given or ""))
+        exclusive_file = source.given_path if file.startswith(_WRANGLER_FILE) else None
+        command = "fw " + prefix.replace("{}", quote_argument(source.given_path or ""))
         return cls(where, command, start, edits, undeclared, exclusive_file)
 
     @property
     def has_project(self) -> bool:
-        """Whether `run` finds the variables by itself."""
+        """Whether `run_prefix` finds the variables by itself."""
         return self.undeclared is not None
 
-    def command(self) -> str:
+    def describe_command(self) -> str:
         """The command that gives a program the values, as a sentence."""
         where = f" in {self.folder}" if self.folder else ""
-        return f"Start your app{where} with `{self.run} {self.start or 'COMMAND'}`."
+        return f"Start your app{where} with `{self.run_prefix} {self.start or 'COMMAND'}`."
 
     def notes(self) -> Iterator[str]:
-        """The lines to change in tools that `run` cannot reach."""
+        """The lines to change in tools that `run_prefix` cannot reach."""
         if self.exclusive_file:
             other = self.exclusive_file.replace(_WRANGLER_FILE, ".env")
             yield (
@@ -113,5 +116,5 @@ def _list_undeclared(session: Session, folder: str | None, variables: Sequence[s
     except NotFoundError:
         return None
     except FactoryWagerError:
-        return []  # `run` reports it
+        return []  # `run_prefix` reports it
     return [name for name in variables if name not in declared]

@@ -9,7 +9,7 @@ from ...cli.project import current
 from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError
 from ...project.team_file import MANUAL_SETUP_HINT, find_in_team_file
-from ...stores.team.file import FILE, STORE
+from ...stores.team.file import STORE, TEAM_FILE_NAME
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -21,7 +21,7 @@ def suggest_team_file(session: Session, missing: Sequence[str]) -> str | None:
     available = [] if manifest.reads_team else find_in_team_file(manifest, missing)
     if not available:
         return None
-    has = f"the team file {FILE} contains {', '.join(available)}"
+    has = f"the team file {TEAM_FILE_NAME} contains {', '.join(available)}"
     operations = session.open_store(STORE)
     operations.interactive = False  # a search for values never prompts
     try:

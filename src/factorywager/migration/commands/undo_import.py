@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 from ...cli.terminal import progress as line
 from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 from ...project.dotenv.file_names import is_dotenv_name
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.inventory import take_inventory
@@ -23,11 +23,18 @@ from ..config_write_back import plan_config_write_back, read_config_files
 from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
 from ..migrations import Migrator
-from ..moves import find_moves, select_own
+from ..moves import find_relocated_migrations, select_project_journals
 from ..runs import MigrationSelector, belongs_to_folder, get_real_cwd, list_known_paths
-from ..stand_in_values import StandInValues
+from ..stand_in_values import PlaceholderValues
 from ..undo_entries import DryRunState
-from ..write_back import FileWithStandIns, StoredEntry, WriteBack, mark_outdated, plan_write_back, read_dotenvs
+from ..write_back import (
+    FileWithPlaceholders,
+    StoredEntry,
+    WriteBack,
+    find_outdated_lines,
+    plan_write_back,
+    read_dotenvs,
+)
 from .runs import ask_for_migration
 from .undo_report import UndoReport
 
@@ -60,7 +67,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
     """
     dry_run_state = DryRunState()
     session.allow_protected()
-    values = StandInValues(session.operations, session.open_store, is_needed=options.all)
+    values = PlaceholderValues(session.operations, session.open_store, is_needed=options.all)
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         try:
             return _undo(session, options, migrations, dry_run_state, values)
@@ -70,17 +77,17 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
 
 
 def _undo(
-    session: Session, options: UndoOptions, migrations: Migrator, dry_run_state: DryRunState, values: StandInValues
+    session: Session, options: UndoOptions, migrations: Migrator, dry_run_state: DryRunState, values: PlaceholderValues
 ) -> Result[UndoneImport]:
     start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else get_real_cwd()
     checkout = find_checkout(start)._replace(profiles=session.settings.profiles)
     journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
-    selector = MigrationSelector(service=options.service, moves=find_moves(journals, checkout))
+    selector = MigrationSelector(service=options.service, moves=find_relocated_migrations(journals, checkout))
     journals = selector.select(journals)
-    own_journals = select_own(journals, checkout, start)
+    own_journals = select_project_journals(journals, checkout, start)
     chosen = _choose_journals(options, journals, own_journals, start)
     if not chosen:
-        marked = [file for file in _read_files(checkout, options.files, {}) if file.stand_ins]
+        marked = [file for file in _read_files(checkout, options.files, {}) if file.placeholders]
         if not (marked and options.all):
             chosen = [_ask_or_fail(session, options, journals, marked)]
     report = UndoReport(session, chosen, dry_run=options.dry_run)
@@ -90,14 +97,14 @@ def _undo(
     known = [path for journal in (*own_journals, *chosen) for path in notes.list_paths(journal)]
     files = _read_files(checkout, (), dry_run_state.files, known)
     named = _read_files(checkout, options.files, dry_run_state.files) if options.files else files
-    named = [_distrust_marks(_limit_marks(file, options.service), chosen) for file in named]
+    named = [_distrust_interrupted_imports(_filter_by_service(file, options.service), chosen) for file in named]
     current_files = [
         file for file in _read_files(checkout, options.files, {}, known) if file.path in dry_run_state.files
     ]
     changed = report.list_changed()
-    before = {file.path: _distrust_marks(file, chosen) for file in current_files if file.statements}
+    before = {file.path: _distrust_interrupted_imports(file, chosen) for file in current_files if file.statements}
     # --force may restore an MCP file whose arguments are in other places than they are now
-    updated = [_select_marks(file, changed) for file in current_files if not (file.statements or options.force)]
+    updated = [_filter_by_refs(file, changed) for file in current_files if not (file.statements or options.force)]
     wanted = [*named, *updated] if options.all else files
     session.run(values.resolve([*before.values(), *wanted]))
     session.run(values.follow_references(wanted))
@@ -113,9 +120,9 @@ def _undo(
     report.add_remaining(
         files, writes, removed, absent, [one for one in own_journals if one.identity not in dry_run_state.undone]
     )
-    report.add_unlisted(_find_unlisted(session, checkout, chosen, files, dry_run_state))
-    for store, refs in _find_unlisted_elsewhere(session, checkout, files).items():
-        report.add_unlisted(refs, store)
+    report.add_store_only_entries(_find_store_only_entries(session, checkout, chosen, files, dry_run_state))
+    for store, refs in _find_remote_only_entries(session, checkout, files).items():
+        report.add_store_only_entries(refs, store)
     report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
     writes = [write for write in writes if write.after != write.file.raw or write.written]
     for write in writes:
@@ -147,7 +154,7 @@ def _write_files(writes: Sequence[WriteBack], report: UndoReport) -> None:
 
 def _read_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[FileWithStandIns]:
+) -> list[FileWithPlaceholders]:
     """The dotenv files and the configuration files with their references; see `read_dotenvs`."""
     configs = read_config_files([path for path in named or known if not is_mcp_file(path)], contents)
     taken = {file.path for file in configs}
@@ -187,7 +194,10 @@ def _choose_journals(
 
 
 def _ask_or_fail(
-    session: Session, options: UndoOptions, journals: Sequence[Journal[FileRecord]], marked: Sequence[FileWithStandIns]
+    session: Session,
+    options: UndoOptions,
+    journals: Sequence[Journal[FileRecord]],
+    marked: Sequence[FileWithPlaceholders],
 ) -> Journal[FileRecord]:
     """The migration of another folder that the user picks at a terminal, as this one has none.
 
@@ -195,7 +205,7 @@ def _ask_or_fail(
         NotFoundError: none was picked.
     """
     if marked:
-        services = {place.ref.service for file in marked for mark in file.stand_ins for place in mark.places}
+        services = {place.ref.service for file in marked for mark in file.placeholders for place in mark.entries}
         others = [
             path
             for journal in journals
@@ -209,7 +219,7 @@ def _ask_or_fail(
         )
     if options.files:
         MigrationSelector(files=options.files).select(journals)
-    if journals and session.at_terminal and not (options.json or options.all):
+    if journals and session.can_prompt_at_terminal and not (options.json or options.all):
         return MigrationSelector(run=ask_for_migration(session, journals)).select(journals)[0]
     raise NotFoundError(
         "no import to undo in this project",
@@ -219,9 +229,9 @@ def _ask_or_fail(
 
 def _plan_writes(
     session: Session,
-    files: Sequence[FileWithStandIns],
-    before: Mapping[str, FileWithStandIns],
-    values: StandInValues,
+    files: Sequence[FileWithPlaceholders],
+    before: Mapping[str, FileWithPlaceholders],
+    values: PlaceholderValues,
     dry_run_state: DryRunState,
     changed: Container[Ref],
 ) -> list[WriteBack]:
@@ -245,7 +255,7 @@ def _plan_writes(
 
         return RepositorySurvey(top)
 
-    def find_loaders(file: FileWithStandIns) -> list[DotenvLoader]:
+    def find_loaders(file: FileWithPlaceholders) -> list[DotenvLoader]:
         folder, names = os.path.dirname(file.path), file.loaders
         if names is None:
             names = [reader.loader for reader in survey(find_worktree_root(folder) or folder).find_readers(file.path)]
@@ -254,50 +264,56 @@ def _plan_writes(
     for file in files:
         delivered, old = values.delivered.get(file.path, {}), before.get(file.path)
         if not file.statements:
-            if file.stand_ins or (old and old.stand_ins and not old.statements):
+            if file.placeholders or (old and old.placeholders and not old.statements):
                 plan = plan_mcp_write_back if is_mcp_file(file.path) else plan_config_write_back
                 writes.append(plan(file, old, referred))
         else:
-            loaders = find_loaders(file) if file.stand_ins or delivered else []
-            outdated = [] if old is None else mark_outdated(file, old, delivered, loaders, changed)
+            loaders = find_loaders(file) if file.placeholders or delivered else []
+            outdated = [] if old is None else find_outdated_lines(file, old, delivered, loaders, changed)
             writes.append(
-                plan_write_back(file._replace(stand_ins=[*file.stand_ins, *outdated]), delivered, referred, loaders)
+                plan_write_back(
+                    file._replace(placeholders=[*file.placeholders, *outdated]), delivered, referred, loaders
+                )
             )
     return writes
 
 
-def _distrust_marks(file: FileWithStandIns, journals: Sequence[Journal[FileRecord]]) -> FileWithStandIns:
+def _distrust_interrupted_imports(
+    file: FileWithPlaceholders, journals: Sequence[Journal[FileRecord]]
+) -> FileWithPlaceholders:
     """Return the file with an interrupted import's placeholders as undeclared: `run` may give another line's value."""
-    files = (each for journal in journals if journal.unfinished for each in journal.items)
+    files = (each for journal in journals if journal.is_unfinished for each in journal.items)
     refs = {Ref(each.service, note.name) for each in files for note in each.entries}
     marks = [
-        mark._replace(is_declared=False) if any(place.ref in refs for place in mark.places) else mark
-        for mark in file.stand_ins
+        mark._replace(is_declared=False) if any(place.ref in refs for place in mark.entries) else mark
+        for mark in file.placeholders
     ]
-    return file._replace(stand_ins=marks)
+    return file._replace(placeholders=marks)
 
 
-def _select_marks(file: FileWithStandIns, refs: Container[Ref]) -> FileWithStandIns:
+def _filter_by_refs(file: FileWithPlaceholders, refs: Container[Ref]) -> FileWithPlaceholders:
     """The file with only the marks of these entries, which its own import has stored."""
     return file._replace(
-        stand_ins=[
-            mark._replace(is_foreign=False) for mark in file.stand_ins if mark.places and mark.places[0].ref in refs
+        placeholders=[
+            mark._replace(is_foreign=False)
+            for mark in file.placeholders
+            if mark.entries and mark.entries[0].ref in refs
         ]
     )
 
 
-def _limit_marks(file: FileWithStandIns, service: str | None) -> FileWithStandIns:
+def _filter_by_service(file: FileWithPlaceholders, service: str | None) -> FileWithPlaceholders:
     """The file with only the marks of a service, if the user has named one."""
     if service is None:
         return file
-    marks = [mark for mark in file.stand_ins if any(place.ref.service == service for place in mark.places)]
+    marks = [mark for mark in file.placeholders if any(place.ref.service == service for place in mark.entries)]
     return file._replace(
-        stand_ins=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
+        placeholders=[mark._replace(is_foreign=False, is_declared=False) if mark.is_foreign else mark for mark in marks]
     )
 
 
-def _find_unlisted_elsewhere(
-    session: Session, checkout: Checkout, files: Sequence[FileWithStandIns]
+def _find_remote_only_entries(
+    session: Session, checkout: Checkout, files: Sequence[FileWithPlaceholders]
 ) -> dict[str, list[Ref]]:
     """By store, the entries in the team file and in remote sources for which no file has a line."""
     lines = {statement.line.name for file in files for statement in file.statements if statement.line}
@@ -311,19 +327,19 @@ def _find_unlisted_elsewhere(
     return found
 
 
-def _find_unlisted(
+def _find_store_only_entries(
     session: Session,
     checkout: Checkout,
     undone: Sequence[Journal[FileRecord]],
-    files: Sequence[FileWithStandIns],
+    files: Sequence[FileWithPlaceholders],
     dry_run_state: DryRunState,
 ) -> list[Ref]:
     """The project's entries for which no file has a line: nothing can put them back, so the store has the only copy."""
     manifests = [one.manifest for folder in checkout.own_folders if (one := checkout.projects.get(folder)) is not None]
-    listed = {place.ref for file in files for mark in file.stand_ins for place in mark.places}
+    listed = {place.ref for file in files for mark in file.placeholders for place in mark.entries}
     listed |= {Ref(file.service, each.name) for one in undone for file in one.items for each in file.entries}
     assigned = {one.line.name for file in files for one in file.statements if one.line and one.has_value}
-    entries = {entry_name(name) for name in assigned} | assigned
+    entries = {variable_to_entry_name(name) for name in assigned} | assigned
     entries |= {one.entry for each in manifests for name, one in each.declarations.items() if name in assigned}
     services = {each.services[0] for each in manifests} | {ref.service for ref in listed}
     found = []

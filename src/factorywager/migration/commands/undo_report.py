@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from ...project.migrated.notes import FileRecord
     from ...records.journal import Journal
     from ..undo_entries import UndoneItem
-    from ..write_back import FileWithStandIns, StoredEntry, WriteBack
+    from ..write_back import FileWithPlaceholders, StoredEntry, WriteBack
     from .documents import RemainingSecret, RevertedPart, UndoneImport
 
-_INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
+_EXIT_INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
 _MAX_NAMES: Final = 6  # names in one sentence; the others are counted
 
 
@@ -64,7 +64,7 @@ class UndoReport:
             changed |= {Ref(journal.items[0].service, name): variables[name] for name in names}
         return changed
 
-    def add_commented(self, files: Sequence[FileWithStandIns], restored: Mapping[str, bytes | None]) -> None:
+    def add_commented(self, files: Sequence[FileWithPlaceholders], restored: Mapping[str, bytes | None]) -> None:
         """Note the values that come back into these files as comments."""
         imported = {
             (file.path, each.key) for journal, _ in self.undone for file in journal.items for each in file.entries
@@ -77,12 +77,14 @@ class UndoReport:
     def add_outdated(self, writes: Sequence[WriteBack]) -> None:
         """Note the restored lines that ``--all`` would change with these writes."""
         for write in writes:
-            restored = [mark for mark in write.file.stand_ins if mark.is_declared and mark.variable in write.written]
-            self._outdated += [mark.variable for mark in restored if write.file.statements[mark.number].has_value]
+            restored = [mark for mark in write.file.placeholders if mark.is_declared and mark.variable in write.written]
+            self._outdated += [
+                mark.variable for mark in restored if write.file.statements[mark.statement_index].has_value
+            ]
 
     def add_remaining(
         self,
-        files: Sequence[FileWithStandIns],
+        files: Sequence[FileWithPlaceholders],
         writes: Sequence[WriteBack],
         removed: Container[Ref],
         absent: Container[StoredEntry],
@@ -94,22 +96,22 @@ class UndoReport:
         for file in {each.path: each for each in (*files, *(write.file for write in writes))}.values():
             write, path = planned.get(file.path), os.path.relpath(file.path)
             written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
-            for name, mark in {mark.variable: mark for mark in file.stand_ins}.items():
-                service = mark.places[0].ref.service if mark.places else None
+            for name, mark in {mark.variable: mark for mark in file.placeholders}.items():
+                service = mark.entries[0].ref.service if mark.entries else None
                 self._service = self._service or service
                 if name in written and name not in problems:
                     continue
-                if name not in problems and mark.places and all(place in absent for place in mark.places):
+                if name not in problems and mark.entries and all(place in absent for place in mark.entries):
                     self._absent.setdefault(path, []).append(name)
                     continue
-                if mark.places and mark.places[0].ref in removed:
+                if mark.entries and mark.entries[0].ref in removed:
                     self._dangling.setdefault(path, []).append(name)
-                if name in problems or not (mark.places and mark.places[0].ref in removed):
+                if name in problems or not (mark.entries and mark.entries[0].ref in removed):
                     self._remaining.append(
                         {"file": path, "name": name, "service": service, "problem": problems.get(name)}
                     )
 
-    def add_unlisted(self, refs: Sequence[Ref], store: str | None = None) -> None:
+    def add_store_only_entries(self, refs: Sequence[Ref], store: str | None = None) -> None:
         """Note the entries for which no file has a line, and their store if it is not the one in use."""
         self._stores |= {ref: store for ref in refs if store is not None}
         self._remaining += [{"file": None, "name": ref.name, "service": ref.service, "problem": None} for ref in refs]
@@ -125,7 +127,7 @@ class UndoReport:
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
         text = "\n".join(fit_line(escape_text(adapt_program_name(line)), 2, STDOUT) for line in lines)
-        status = _INCOMPLETE if any(secret["problem"] for secret in self._remaining) else 0
+        status = _EXIT_INCOMPLETE if any(secret["problem"] for secret in self._remaining) else 0
         return Result(self._build_document, text=text, status=status, failure=failure)
 
     def _build_document(self) -> UndoneImport:
@@ -222,8 +224,8 @@ class UndoReport:
                 f"{self._choose_tense('got', 'would get')} the OLD "
                 "value. The new value is still in the team file or the manifest's other source."
             )
-        marks = (mark for write in self.writes for mark in write.file.stand_ins if mark.variable in write.written)
-        updated = {place.ref for mark in marks for place in mark.places}
+        marks = (mark for write in self.writes for mark in write.file.placeholders if mark.variable in write.written)
+        updated = {place.ref for mark in marks for place in mark.entries}
         by_service: dict[str, list[Ref]] = {}
         for ref in (each for each in changed if each not in updated):
             by_service.setdefault(ref.service, []).append(ref)

@@ -20,7 +20,7 @@ from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector
 from ..selection import ChosenValue
 from ..transaction import MigrationProgress
-from .finding import find_repository_root, may_be_loaded, may_include
+from .finding import find_repository_root, is_active_dotenv, may_include
 from .manifests import draft_manifest
 from .planning import FolderPlan, ImportContext, plan_folder
 from .verifying import check_contents, check_delivery
@@ -83,8 +83,8 @@ def plan_batch(
 
 def _index_apps(context: ImportContext, root: ImportTarget) -> dict[str, Collection[str]]:
     """The variables of each dotenv file in the folders below a monorepo's root."""
-    layout = DotenvLayout(root.table, context.top)
-    paths = [path for path in context.dotenv_files if is_within(path, root.folder) and may_be_loaded(path)]
+    layout = DotenvLayout(root.dotenv_table, context.top)
+    paths = [path for path in context.dotenv_files if is_within(path, root.folder) and is_active_dotenv(path)]
     files = [layout.read_file(path) for path in paths if os.path.dirname(path) != root.folder]
     return {file.path: file.lines for file in files if file is not None}
 
@@ -99,13 +99,13 @@ def _make_jobs(
     batch, unwritten, jobs = os.urandom(8).hex(), dict(manifests), []
     for plan in plans:
         target = plan.target
-        changing = [move for move in plan.moves if move.text]
+        changing = [move for move in plan.moves if move.replacement]
         if not changing and (target.folder in unwritten or root.folder in unwritten):
             changing = [plan.moves[0]]  # only a manifest changes, and that needs a journal too
         for mode in dict.fromkeys(move.file.mode for move in changing):
             moves = [move for move in changing if move.file.mode == mode]
             side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
-            if side_files and target.file is None and target.service != shared:
+            if side_files and target.manifest_file is None and target.service != shared:
                 side_files += filter(None, [plan_service_record(target.folder, target.service)])
             relinked = {
                 (move.file.source.path, move.found.key) for move in moves if not (move.is_new or move.is_displaced)
@@ -115,13 +115,13 @@ def _make_jobs(
             options_hint = "overwrite the stored values (force=True), or keep a variable in the file (without=NAME)"
             jobs.append(
                 MigrationJob(
-                    target.name_service(mode or context.profile),
+                    target.get_profile_service(mode or context.profile),
                     [ChosenValue(move.file.source, move.found, move.entry) for move in moves],
                     FileTreatment.REPLACE,
                     provider=context.provider,
                     manifest_changes=side_files,
                     conflict_hint=options_hint
-                    if target.file is not None
+                    if target.manifest_file is not None
                     else f"use a separate service for this project (service=NAME), {options_hint}",
                     edit=PrecomputedEdit(batch, contents, plan.replaceable_entries, frozenset(relinked)),
                 )

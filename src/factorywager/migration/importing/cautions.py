@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 _MAX_NAMES: Final = 8  # names in a line; --json has all of them
 # These load a mode's file on top of .env.  With the others, the program decides, and may load it in place of .env.
-_LAYERING: Final = ("next", "vite", "bun", "dotenv-flow", "symfony", "ruby-dotenv")
+_LAYERING_LOADERS: Final = ("next", "vite", "bun", "dotenv-flow", "symfony", "ruby-dotenv")
 
 
 def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iterator[str]:
@@ -42,11 +42,11 @@ def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iter
     layout = DotenvLayout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
     references = [move.found.key for move in plan.moves if move.is_reference]
     for file in plan.files:
-        if moves := [move for move in plan.moves if move.file is file and move.text]:
+        if moves := [move for move in plan.moves if move.file is file and move.replacement]:
             yield from (each.text for each in survey.find_caveats(file.path) if each.kind == "advice")
             yield from _check_file(file, moves, layout)
             yield from _check_modes(file, moves, layout, survey)
-    yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered for move in plan.moves})
+    yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered_value for move in plan.moves})
     yield from list_setter_warnings(layout)
     if references and layout.loaders:
         literal = find_literal_readers(layout.loaders)
@@ -77,7 +77,7 @@ def list_reader_warnings(
             continue
         references = {name: (values or {}).get(name, "") for name in _list_names(file, "reference")}
         for caveat in survey.find_caveats(file.path):
-            if not caveat.references:
+            if not caveat.reference_pattern:
                 warnings += [caveat.text] if caveat.kind != "advice" else []
             elif names := _list_affected(caveat, references):
                 warnings.append(f"{join_names(names)}: {caveat.text}")
@@ -102,11 +102,11 @@ def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:
     """The titles of the loaders that were found, and whose values `import` has compared."""
     is_checked: dict[str, bool] = {}
     for plan in plans:
-        references = {move.found.key: move.delivered for move in plan.moves if move.is_reference}
+        references = {move.found.key: move.delivered_value for move in plan.moves if move.is_reference}
         for file in {move.file.path: move.file for move in plan.moves if move.is_new}.values():
             for reader in file.readers:
                 caveats = [each for each in reader.caveats if each.kind != "advice"]
-                is_served = not any(not each.references or _list_affected(each, references) for each in caveats)
+                is_served = not any(not each.reference_pattern or _list_affected(each, references) for each in caveats)
                 is_checked[reader.loader] = is_checked.get(reader.loader, True) and is_served
     return [
         LOADERS[name].title
@@ -134,7 +134,9 @@ def _list_names(file: DotenvFile, form: str) -> list[str]:
 
 
 def _list_affected(caveat: Caveat, references: Mapping[str, str]) -> list[str]:
-    return [name for name, value in references.items() if re.match(caveat.references, f"{name}={value}", re.DOTALL)]
+    return [
+        name for name, value in references.items() if re.match(caveat.reference_pattern, f"{name}={value}", re.DOTALL)
+    ]
 
 
 def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -> list[str]:
@@ -155,8 +157,8 @@ def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -
 
 
 def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLayout) -> Iterator[str]:
-    if file.committed is not None:
-        is_leaked = any(move.is_new and move.found.value.encode() in file.committed for move in moves)
+    if file.committed_content is not None:
+        is_leaked = any(move.is_new and move.found.value.encode() in file.committed_content for move in moves)
         suffix = "; the secrets are still in the git history, so rotate them" if is_leaked else ""
         yield (
             f"{file.display_path} is tracked by git: once you commit this change, your teammates will need fw "
@@ -189,7 +191,7 @@ def _check_modes(
     found = []
     for path in modes if plain else ():
         loaders = [LOADERS[each.loader] for each in survey.find_readers(path) if each.loader in LOADERS]
-        if any(each.name not in _LAYERING and not each.ignores_environment for each in loaders):
+        if any(each.name not in _LAYERING_LOADERS and not each.ignores_environment for each in loaders):
             found.append(os.path.relpath(path))
     if found:
         yield (
@@ -200,8 +202,8 @@ def _check_modes(
 
 def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
     """What the manifest declared before it had ``[dotenv]``, as `init` does, still overrides every dotenv file."""
-    governed = {*plan.target.table.variables, *(move.found.key for move in plan.moves)}
-    declared = [name for name in plan.target.written.get("secrets", {}) if name not in governed]
+    governed = {*plan.target.dotenv_table.variables, *(move.found.key for move in plan.moves)}
+    declared = [name for name in plan.target.manifest_tables.get("secrets", {}) if name not in governed]
     overridden = {
         name: found for name in declared if (found := layout.find_other_files(name, layout.find_primary_file(name)))
     }

@@ -16,7 +16,7 @@ from ...project.dotenv.values import is_sample
 from ...system.files.reading import decode_file_text
 from ..selection import ChosenValue, classify_value, list_skipped_values
 from .onepassword import OP_REASON, OpValue
-from .reading import ImportFile, LineReading, has_own_secret, read_line
+from .reading import ImportFile, ParsedValue, has_literal_secret, read_line
 
 if TYPE_CHECKING:
     from ...formats.found import FoundValue
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ...project.dotenv.lines import DotenvLine
     from .targets import ImportTarget
 
-COMMITTED: Final = "a committed default"  # `ImportCandidate.skip_reason` of one
+COMMITTED_SKIP_REASON: Final = "a committed default"  # `ImportCandidate.skip_reason` of one
 
 
 class ImportSelection(NamedTuple):
@@ -48,7 +48,7 @@ class ImportCandidate(NamedTuple):
 
     Attributes:
         found: with the value that the loaders read, if that is known.
-        reason: why it looks like a secret; ``None`` if it does not.
+        secret_reason: why it looks like a secret; ``None`` if it does not.
         skip_reason: why it stays unless the user asks for it, for ``--json``.
         must_stay: whether it stays even then.
         is_wanted: whether it is to move.
@@ -57,8 +57,8 @@ class ImportCandidate(NamedTuple):
 
     file: ImportFile
     found: FoundValue
-    reading: LineReading
-    reason: str | None
+    reading: ParsedValue
+    secret_reason: str | None
     skip_reason: str
     must_stay: bool
     is_wanted: bool = False
@@ -71,7 +71,7 @@ class ImportCandidate(NamedTuple):
     @property
     def is_template(self) -> bool:
         """Whether its loaders build it from other variables."""
-        return self.reading.value is None and bool(self.reading.parts)
+        return self.reading.value is None and bool(self.reading.used_variables)
 
     @property
     def looks_real(self) -> bool:
@@ -92,9 +92,9 @@ def list_candidates(
     for each in classify_files(files, layout, op_values, target):
         is_overridden = each.name in lines.get(each.file.path + LOCAL_SUFFIX, ())
         is_default = each.is_committed and (
-            (each.reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
+            (each.secret_reason is not None and not selection.committed) or (is_overridden and not each.looks_real)
         )
-        candidate = each._replace(skip_reason=COMMITTED, must_stay=True) if is_default else each
+        candidate = each._replace(skip_reason=COMMITTED_SKIP_REASON, must_stay=True) if is_default else each
         candidates.append(candidate._replace(is_wanted=_is_wanted(candidate, selection)))
     return candidates
 
@@ -115,13 +115,19 @@ def classify_files(
     candidates = []
     for file in files:
         loaders = file.loaders or layout.loaders
-        lines, committed = (index_lines(decode_file_text(raw or b"")) for raw in (file.source.raw, file.committed))
-        for found in file.source.found:
+        lines, committed = (
+            index_lines(decode_file_text(raw or b"")) for raw in (file.source.raw, file.committed_content)
+        )
+        for found in file.source.values:
             line, before = lines.get(found.key), committed.get(found.key)
             if (op_value := referring.get((file.path, found.key))) is not None:
-                candidates.append(_judge_op(file, found, op_value))
+                candidates.append(_classify_op_reference(file, found, op_value))
             elif line is None or line.form != "reference":
-                judge = _judge_encrypted if found.origin is not None and found.origin.what == sops.ENCRYPTED else _judge
+                judge = (
+                    _classify_encrypted
+                    if found.origin is not None and found.origin.description == sops.ENCRYPTED
+                    else _classify_line
+                )
                 candidate = judge(file, found, read_line(file, found, loaders, variables))
                 if target is not None:
                     candidate = _apply_declaration(candidate, target, layout, line)
@@ -130,39 +136,39 @@ def classify_files(
     return _flag_embedded_secrets(candidates)
 
 
-def _judge_encrypted(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
+def _classify_encrypted(file: ImportFile, found: FoundValue, reading: ParsedValue) -> ImportCandidate:
     suspicion = classify_value(file.source, found).suspicion
     return ImportCandidate(
         file, found, reading, suspicion.reason if suspicion else None, sops.ENCRYPTED, must_stay=True
     )
 
 
-def _judge_op(file: ImportFile, found: FoundValue, op_value: OpValue) -> ImportCandidate:
+def _classify_op_reference(file: ImportFile, found: FoundValue, op_value: OpValue) -> ImportCandidate:
     """Whatever its loaders make of the line, ``op run`` has set the variable before them."""
-    reading = LineReading(found.value, op_value.value)
+    reading = ParsedValue(found.value, op_value.value)
     if op_value.value is None:
         return ImportCandidate(file, found, reading, OP_REASON, op_value.problem or OP_UNRESOLVED, must_stay=True)
     found = found._replace(value=op_value.value, origin=None, remarks=())
     return ImportCandidate(file, found, reading, OP_REASON, "not taken", must_stay=False)
 
 
-def _judge(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportCandidate:
+def _classify_line(file: ImportFile, found: FoundValue, reading: ParsedValue) -> ImportCandidate:
     from ...project.needs.declaration_drafts import is_declarable
 
-    if reading.written.startswith("#") and " " in reading.written:
+    if reading.raw_text.startswith("#") and " " in reading.raw_text:
         return ImportCandidate(file, found, reading, None, "empty", must_stay=True)  # NAME=#a comment, for most loaders
-    if reading.parts and not has_own_secret(reading.written):
+    if reading.used_variables and not has_literal_secret(reading.raw_text):
         judgement = classify_value(file.source, found)  # ${PASSWORD:-hunter2} has a secret, and cannot move
-        has_default = found.origin is not None and ":-" in reading.written and judgement.suspicion is not None
+        has_default = found.origin is not None and ":-" in reading.raw_text and judgement.suspicion is not None
         reason = judgement.suspicion.reason if has_default and judgement.suspicion else None
         return ImportCandidate(
-            file, found, reading, reason, f"it is built from {', '.join(reading.parts)}", must_stay=True
+            file, found, reading, reason, f"it is built from {', '.join(reading.used_variables)}", must_stay=True
         )
-    if reading.value is not None or reading.parts:
+    if reading.value is not None or reading.used_variables:
         found = found._replace(value=found.value if reading.value is None else reading.value, origin=None)
     judgement = classify_value(file.source, found)
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
-    if reading.parts and reading.value is None:
+    if reading.used_variables and reading.value is None:
         return ImportCandidate(file, found, reading, reason or "a secret in it", "not taken", must_stay=False)
     if not is_declarable(found.key):
         return ImportCandidate(
@@ -173,7 +179,7 @@ def _judge(file: ImportFile, found: FoundValue, reading: LineReading) -> ImportC
             file, found, reading._replace(value=found.value), "a reference", "not taken", must_stay=False
         )
     return ImportCandidate(
-        file, found, reading, reason, judgement.why_not or "not taken", judgement.must_stay or not found.value
+        file, found, reading, reason, judgement.exclusion_reason or "not taken", judgement.must_stay or not found.value
     )
 
 
@@ -181,26 +187,26 @@ def _apply_declaration(
     candidate: ImportCandidate, target: ImportTarget, layout: DotenvLayout, line: DotenvLine | None
 ) -> ImportCandidate:
     """A declared secret is one whatever it looks like, unless its line is still the sample of the example file."""
-    if candidate.name not in target.table.variables or candidate.must_stay or line is None:
+    if candidate.name not in target.dotenv_table.variables or candidate.must_stay or line is None:
         return candidate
     if is_sample(layout, line):
-        return candidate._replace(reason=None, skip_reason=PLACEHOLDER)
+        return candidate._replace(secret_reason=None, skip_reason=PLACEHOLDER)
     return candidate._replace(
-        reason=candidate.reason or ("declared" if target.declarations[candidate.name].secret else None)
+        secret_reason=candidate.secret_reason or ("declared" if target.declarations[candidate.name].secret else None)
     )
 
 
 def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[ImportCandidate]:
     """Mark a setting as a secret if it contains a secret's value, such as a command with the password."""
-    secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.reason]
+    secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.secret_reason]
     plain: dict[int, list[FoundValue]] = {}
     for each in candidates:
-        if each.reason is None and not each.must_stay and each.skip_reason != PLACEHOLDER:
+        if each.secret_reason is None and not each.must_stay and each.skip_reason != PLACEHOLDER:
             plain.setdefault(id(each.file), []).append(each.found)
     files = {id(each.file): each.file for each in candidates}
-    sources = [files[key].source._replace(found=values, raw=b"") for key, values in plain.items()]
-    reasons = {id(each.found): each.reason for each in list_skipped_values(sources, secrets)} if secrets else {}
-    return [each._replace(reason=each.reason or reasons.get(id(each.found))) for each in candidates]
+    sources = [files[key].source._replace(values=values, raw=b"") for key, values in plain.items()]
+    reasons = {id(each.found): each.secret_reason for each in list_skipped_values(sources, secrets)} if secrets else {}
+    return [each._replace(secret_reason=each.secret_reason or reasons.get(id(each.found))) for each in candidates]
 
 
 def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
@@ -208,4 +214,4 @@ def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
         return False
     if selection.only is not None:
         return candidate.name in selection.only
-    return selection.include_all or candidate.reason is not None
+    return selection.include_all or candidate.secret_reason is not None

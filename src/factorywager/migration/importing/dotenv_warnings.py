@@ -32,7 +32,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                     warnings += yield from find_hiding_lines(each, layout.table.variables)
                 warnings += yield from list_plaintext_warnings(layout)
                 warnings += list_setter_warnings(layout)
-                warnings += list_reader_warnings(layout, survey(layout.top))
+                warnings += list_reader_warnings(layout, survey(layout.search_root))
         finally:
             if each is not resolver:
                 each.close()

@@ -14,7 +14,7 @@ from ...errors import ArgumentValueError, ConflictError
 from ...formats import sops
 from ...model import Secret
 from ...model.op_references import has_op_reference
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 from ...model.reference import is_reference
 from ...model.shell import quote_argument
 from ...project.dotenv.file_names import parse_mode
@@ -79,7 +79,7 @@ def require_flat(file: DecryptedFile) -> ValueFile:
     Raises:
         ArgumentValueError: it cannot.
     """
-    filename = file.source.given or ""
+    filename = file.source.given_path or ""
     if not file.is_flat:
         raise ArgumentValueError(
             f"cannot import {filename}: it has nested values, sections or several documents, which are not environment "
@@ -109,10 +109,10 @@ def plan_encrypted(
     entries, skipped = EntryNamer(operations, target), list[SkippedVariable]()
     chosen: dict[str | None, list[ChosenValue]] = {}
     for source in sources:
-        filename = source.given or ""
+        filename = source.given_path or ""
         mode = parse_mode(sops.strip_marker(os.path.basename(filename))) or profile
         wanted = []
-        for found in source.found:
+        for found in source.values:
             if found.key in selection.without or (selection.only is not None and found.key not in selection.only):
                 skipped.append(
                     SkippedVariable(source, found, "--except" if found.key in selection.without else "not taken", False)
@@ -121,7 +121,7 @@ def plan_encrypted(
                 skipped.append(SkippedVariable(source, found, obstacle, True))
             else:
                 wanted.append(found)
-        service = target.name_service(mode)
+        service = target.get_profile_service(mode)
         yield from entries.assign_entries(service, wanted, DotenvFile(filename, filename, mode, {}))
         for found in wanted:
             if entries.claim(service, entries.get_name(found.key), found.value, filename) is not None:
@@ -133,14 +133,14 @@ def plan_encrypted(
     profiles = [mode for mode in chosen if mode is not None]
     manifest = declare_variables(target, _draft_declarations(chosen), profiles) if chosen else None
     side_files = [] if manifest is None else [manifest]
-    if side_files and target.file is None and target.service != shared:
+    if side_files and target.manifest_file is None and target.service != shared:
         side_files += filter(None, [plan_service_record(target.folder, target.service)])
     edit, jobs = PrecomputedEdit(os.urandom(8).hex(), {}), dict[str | None, MigrationJob]()
     advice = "overwrite the stored values (force=True), or skip a variable (without=NAME)"
     for mode, values in chosen.items():
         job_side_files = () if jobs else side_files
         jobs[mode] = MigrationJob(
-            target.name_service(mode),
+            target.get_profile_service(mode),
             values,
             FileTreatment.REPLACE,
             manifest_changes=job_side_files,
@@ -171,7 +171,7 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
         "it is a reference (fw://)": is_reference(found.value),
     }
     if obstacle := next(
-        (obstacle for obstacle, applies in checks.items() if applies), found.origin and found.origin.what
+        (obstacle for obstacle, applies in checks.items() if applies), found.origin and found.origin.description
     ):
         return obstacle
     if declaration is None or target.project is None:
@@ -196,7 +196,7 @@ def _draft_declarations(chosen: Mapping[str | None, Sequence[ChosenValue]]) -> d
     drafts: dict[str, dict[str, Any]] = {}
     for name, by_mode in by_name.items():
         entry = next(iter(by_mode.values())).name
-        keys = drafts[name] = {} if entry == entry_name(name) else {"name": entry}
+        keys = drafts[name] = {} if entry == variable_to_entry_name(name) else {"name": entry}
         if not all(value.found.value for value in by_mode.values()):
             keys |= {"default": "", "required": False}  # a store holds no empty value, and production takes no default
         elif None not in by_mode:

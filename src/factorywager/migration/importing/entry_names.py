@@ -11,7 +11,7 @@ from ...formats.found import FoundValue
 from ...model import Ref, standard_names
 from ...model.reference import is_reference, parse
 from ...project import legacy_names
-from ...project.dotenv.lines import name_shadowed_entry
+from ...project.dotenv.lines import get_shadowed_entry_name
 from ...project.outcome import reveal_and_wipe
 from ..checkout import load_project, open_resolver
 
@@ -32,7 +32,7 @@ class EntryNamer:
         self._target = target
         self._names = {name: each.entry for name, each in target.declarations.items()}
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
-        self.protected: set[str] = set()  # the variables that `list_earlier` has found to be protected
+        self.protected: set[str] = set()  # the variables that `list_already_imported` has found to be protected
 
     def assign_entries(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
@@ -40,7 +40,7 @@ class EntryNamer:
         texts |= {found.key: found.value for found in values}
         new = [name for name in texts if name not in self._names]
         existing_names = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
-        spelled = yield from legacy_names.select_own_spellings(self._operations, service, new)
+        spelled = yield from legacy_names.select_stored_verbatim(self._operations, service, new)
         existing_names = {name: name for name in spelled} | existing_names
         taken = set(self._names.values())
         for name in new:
@@ -61,21 +61,21 @@ class EntryNamer:
         other, owner = self._claims.setdefault((service, entry), (value, file))
         return None if other == value else f"{owner} sets it to a different value; import each file from its own folder"
 
-    def list_earlier(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[FoundValue, str]]]:
+    def list_already_imported(self, profile: str | None, file: DotenvFile) -> Flow[list[tuple[FoundValue, str]]]:
         """The variable and the entry of each comment or reference in a file.  It never prompts.
 
         Each has the value that `run` delivers, or else `UNREAD_VALUE`.  Those of a manifest without ``[dotenv]`` stay
         as they are.  Those that it does not declare count if their entry exists.
         """
         target = self._target
-        governed, declared = set(target.table.variables), target.written.get("secrets", {})
+        governed, declared = set(target.dotenv_table.variables), target.manifest_tables.get("secrets", {})
         entries = {
-            name: name_shadowed_entry(self._names[name]) if line.is_shadowed else self._names[name]
+            name: get_shadowed_entry_name(self._names[name]) if line.is_shadowed else self._names[name]
             for name, line in file.lines.items()
             if line.form != "value" and name in self._names and (name in governed or name not in declared)
         }
         for name in entries.keys() - governed:
-            if not (yield from self._operations.exists(Ref(target.name_service(profile), entries[name]))):
+            if not (yield from self._operations.exists(Ref(target.get_profile_service(profile), entries[name]))):
                 del entries[name]
         names = [name for name in entries if name in governed and not file.lines[name].is_shadowed]
         project, values = load_project(target.folder, [profile] if profile else ()) if names else None, {}

@@ -12,9 +12,9 @@ from ...flow import Deadline, Flow
 from ...formats import sops
 from ...model.home import user_home
 from ...model.shell import join_arguments
-from ...project.dotenv.file_names import is_copy, is_dotenv_name, is_example
+from ...project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example
 from ...project.dotenv.layout import MAX_DOTENV_BYTES
-from ...project.location import USUAL_DOTENV, is_within
+from ...project.location import COMMON_DOTENV_NAMES, is_within
 from ...project.manifest_file import find_manifest_in
 from ...system.files.reading import read_regular_file
 from ...system.git import read_committed_file
@@ -66,7 +66,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
         NotFoundError: there are none; the hint names the other dotenv files.
     """
     root_files = [
-        path for path in (*(os.path.join(root, name) for name in USUAL_DOTENV), *known) if os.path.lexists(path)
+        path for path in (*(os.path.join(root, name) for name in COMMON_DOTENV_NAMES), *known) if os.path.lexists(path)
     ]
     found = list(map(locate_file, root_files))
     if not is_home(root) and (root_files or find_repository_root(root) is not None or is_app(root)):
@@ -74,12 +74,12 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
         with_files = {os.path.dirname(path) for path in (*root_files, *candidates)}
         for path in candidates:
             folder = os.path.dirname(path)
-            is_wanted = is_app(folder) or find_owner(path, root) not in with_files
+            is_wanted = is_app(folder) or find_app_folder(path, root) not in with_files
             if is_wanted and (yield from read_committed_file(path, deadline)) is None:
                 found.append(path)
     if found:
         return list(dict.fromkeys(found))
-    others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and may_be_loaded(path)]
+    others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and is_active_dotenv(path)]
     if encrypted := _find_encrypted(root):
         raise NotFoundError(
             "no .env or .env.local found in this folder",
@@ -97,7 +97,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
     )
 
 
-def find_owner(path: str, root: str) -> str:
+def find_app_folder(path: str, root: str) -> str:
     """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
     folder = os.path.dirname(path)
     if is_within(folder, root) and not may_include(root, folder):
@@ -114,10 +114,10 @@ def is_app(folder: str) -> bool:
     return is_named or is_project_folder(folder) or find_manifest_in(folder) is not None
 
 
-def may_be_loaded(path: str) -> bool:
+def is_active_dotenv(path: str) -> bool:
     """Whether a dotenv file is neither an example nor an old copy."""
     name = os.path.basename(path)
-    return not is_example(name) and not is_copy(name)
+    return not is_example(name) and not is_backup_copy(name)
 
 
 def _find_encrypted(folder: str) -> list[str]:
@@ -136,7 +136,7 @@ def _find_encrypted(folder: str) -> list[str]:
 
 def _is_candidate(path: str, root: str) -> bool:
     folder, name = os.path.split(path)
-    if name not in USUAL_DOTENV or folder == root or not is_within(folder, root) or os.path.islink(path):
+    if name not in COMMON_DOTENV_NAMES or folder == root or not is_within(folder, root) or os.path.islink(path):
         return False
     return os.path.isfile(path) and _NON_APP_FOLDERS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
 

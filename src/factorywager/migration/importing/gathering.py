@@ -8,9 +8,17 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...project import value_files
-from ...project.location import USUAL_DOTENV, is_within
+from ...project.location import COMMON_DOTENV_NAMES, is_within
 from ...system.git import read_committed_file
-from .finding import find_files, find_owner, find_repository_root, is_app, locate_file, may_be_loaded, may_include
+from .finding import (
+    find_app_folder,
+    find_files,
+    find_repository_root,
+    is_active_dotenv,
+    is_app,
+    locate_file,
+    may_include,
+)
 from .readers import RepositorySurvey
 from .reading import ImportFile
 from .targets import ImportTarget, ServiceDefaults, choose_manifest_folder, find_project, find_target
@@ -49,9 +57,11 @@ def gather_input(
     base_folder = os.path.realpath(start)
     project = find_project(base_folder)
     survey = RepositorySurvey(find_repository_root(base_folder) or (base_folder if project is None else project.root))
-    sources = {locate_file(source.given or ""): source for source in named}
+    sources = {locate_file(source.given_path or ""): source for source in named}
     if not named:
-        has_own = any(is_within(path, base_folder) and os.path.basename(path) in USUAL_DOTENV for path in survey.files)
+        has_own = any(
+            is_within(path, base_folder) and os.path.basename(path) in COMMON_DOTENV_NAMES for path in survey.files
+        )
         if project is not None and not has_own and (project.manifest.dotenvs or project.manifest.members):
             base_folder = project.directory
         tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == base_folder]
@@ -60,7 +70,7 @@ def gather_input(
             sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
     owned: dict[str, dict[str, ValueFile]] = {}
     for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
-        owned.setdefault(find_owner(path, base_folder), {})[path] = source
+        owned.setdefault(find_app_folder(path, base_folder), {})[path] = source
     grouped: dict[str, dict[str, ValueFile]] = {}
     for folder, folder_sources in owned.items():
         grouped.setdefault(choose_manifest_folder(folder, list(folder_sources.values())), {}).update(folder_sources)
@@ -82,7 +92,9 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
     taken = {file.source.path for file in gathered.files}
     found = []
     for path in gathered.survey.files:
-        is_other = is_within(path, gathered.root.folder) and may_be_loaded(path) and os.path.realpath(path) not in taken
+        is_other = (
+            is_within(path, gathered.root.folder) and is_active_dotenv(path) and os.path.realpath(path) not in taken
+        )
         if not is_other or not os.path.isfile(path):
             continue
         try:
@@ -90,10 +102,10 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
         except FactoryWagerError:
             continue  # importing it says what is wrong
         if (
-            any(find_secret_reason(source, each) for each in source.found)
+            any(find_secret_reason(source, each) for each in source.values)
             and (yield from read_committed_file(path, deadline)) is None
         ):
-            found.append(source.given or "")
+            found.append(source.given_path or "")
     return found
 
 
@@ -116,7 +128,7 @@ def _read_files(
     target: ImportTarget, folder_sources: dict[str, ValueFile], survey: RepositorySurvey, deadline: Deadline
 ) -> Flow[list[ImportFile]]:
     """The files to import, and those whose lines or loaders matter for them."""
-    earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files]
+    earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.dotenv_table.files]
     weaker = [path.removesuffix(".local") for path in folder_sources]
     sources = dict(folder_sources)
     for path in (*earlier, *weaker):

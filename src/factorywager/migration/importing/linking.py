@@ -135,12 +135,13 @@ def _has_only_samples(
 
 def _list_paths(layout: DotenvLayout, mode: str | None) -> list[str]:
     """The table's files of one mode, the strongest first."""
-    paths = [layout.locate(file) for file in layout.table.files if parse_mode(os.path.basename(file)) == mode]
+    paths = [layout.resolve_path(file) for file in layout.table.files if parse_mode(os.path.basename(file)) == mode]
     return sorted(
-        (path for path in paths if is_within(path, layout.top)), key=lambda path: not path.endswith(LOCAL_SUFFIX)
+        (path for path in paths if is_within(path, layout.search_root)),
+        key=lambda path: not path.endswith(LOCAL_SUFFIX),
     )
 
 
 def _is_own(layout: DotenvLayout, path: str) -> bool:
     """Whether a path stays in the repository; a manifest or a link may name any file."""
-    return is_within(os.path.realpath(path), layout.top)
+    return is_within(os.path.realpath(path), layout.search_root)

@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
 from ...formats.toml_writing import format_toml_value
-from ...model.ref import entry_name
-from ...project.dotenv.lines import name_shadowed_entry
+from ...model.ref import variable_to_entry_name
+from ...project.dotenv.lines import get_shadowed_entry_name
 from ...project.location import MANIFEST_NAME
 from ...project.manifest.team_source import add_team_source
 from ...project.manifest.writing import UneditableManifestError, add_declarations, set_keys
 from ...project.manifest_file import ManifestChange
-from ...stores.team.file import FILE as TEAM_FILE
+from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
 
 if TYPE_CHECKING:
     from .planning import FolderPlan
     from .targets import ImportTarget
 
-_HEAD: Final = "# The secrets that this project needs. Their values are not in this file, so commit it.\n"
+_MANIFEST_HEADER: Final = "# The secrets that this project needs. Their values are not in this file, so commit it.\n"
 
 
 def draft_manifest(
@@ -36,7 +36,7 @@ def draft_manifest(
     Raises:
         ConflictError: the manifest is written in a form that cannot be changed.
     """
-    listed = target.written.get("project", {}).get("members", [])
+    listed = target.manifest_tables.get("project", {}).get("members", [])
     new = [os.path.relpath(folder, target.folder).replace(os.sep, "/") for folder in members]
     project: dict[str, Any] = {"member": True} if is_member else {}
     if added := [each for each in new if each not in listed]:
@@ -57,12 +57,12 @@ def declare_variables(
     Raises:
         ConflictError: the manifest is written in a form that cannot be changed.
     """
-    declared = target.written.get("secrets", {})
+    declared = target.manifest_tables.get("secrets", {})
     new = {name: keys for name, keys in declarations.items() if name not in declared}
 
     def edit(text: str, table_path: tuple[str, ...]) -> str:
         text = _add_profiles(text, table_path, target, profiles)
-        if new and "dotenv" in target.written and "variables" not in target.written["dotenv"]:
+        if new and "dotenv" in target.manifest_tables and "variables" not in target.manifest_tables["dotenv"]:
             text = set_keys(text, (*table_path, "dotenv"), {"variables": list(declared)})
         return add_declarations(text, new, table_path, compact=True) if new else text
 
@@ -70,7 +70,7 @@ def declare_variables(
 
 
 def _edit_manifest(target: ImportTarget, edit: Callable[[str, tuple[str, ...]], str]) -> ManifestChange | None:
-    file = target.file
+    file = target.manifest_file
     text, table_path = (_begin_manifest(target), ()) if file is None else (file.text, file.parent_tables)
     try:
         text = edit(text, table_path)
@@ -90,19 +90,19 @@ def _begin_manifest(target: ImportTarget) -> str:
     last = target.service.rpartition("/")[2].rpartition(".")[2]
     name = re.sub(r"[^A-Za-z0-9_-]+", "-", last).strip("-") or "project"
     service = "" if name == target.service else f"service = {format_toml_value(target.service)}\n"
-    return f"{_HEAD}[project]\nname = {format_toml_value(name)}\n{service}"
+    return f"{_MANIFEST_HEADER}[project]\nname = {format_toml_value(name)}\n{service}"
 
 
 def _add_profiles(text: str, table_path: tuple[str, ...], target: ImportTarget, profiles: Sequence[str | None]) -> str:
     for profile in dict.fromkeys(profiles):
-        if profile is not None and profile not in target.written.get("profiles", {}):
+        if profile is not None and profile not in target.manifest_tables.get("profiles", {}):
             text = set_keys(text, (*table_path, "profiles", profile), {"inherits": ["default"]})
     return text
 
 
 def _add_secrets(text: str, table_path: tuple[str, ...], plan: FolderPlan) -> str:
     target, table = plan.target, plan.table
-    declared, before = target.written.get("secrets", {}), target.written.get("dotenv")
+    declared, before = target.manifest_tables.get("secrets", {}), target.manifest_tables.get("dotenv")
     declarations = _draft_declarations(plan)
     keys: dict[str, Any] = {
         "files": list(table.files),
@@ -134,9 +134,12 @@ def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
         keys = drafts.setdefault(name, {})
         modes.setdefault(name, []).append(move.file.mode)
         declared = target.declarations.get(name)
-        if move.entry not in (entry_name(name), name_shadowed_entry(entry_name(name))) and not move.is_shadowed:
+        if (
+            move.entry not in (variable_to_entry_name(name), get_shadowed_entry_name(variable_to_entry_name(name)))
+            and not move.is_shadowed
+        ):
             keys["name"] = move.entry
-        if move.found.value != move.delivered or (not move.is_new and declared is not None and declared.expand):
+        if move.found.value != move.delivered_value or (not move.is_new and declared is not None and declared.expand):
             keys["expand"] = True
     for name, seen in modes.items():
         if None not in seen:
@@ -144,5 +147,5 @@ def _draft_declarations(plan: FolderPlan) -> Mapping[str, Mapping[str, Any]]:
     return drafts | {
         name: {}
         for name in plan.derived_variables
-        if name not in drafts and name not in target.written.get("secrets", {})
+        if name not in drafts and name not in target.manifest_tables.get("secrets", {})
     }

@@ -65,7 +65,7 @@ def _check_loaders(
     if len(f"{name}={candidate.found.value}".encode(errors="replace")) + _REFERENCE_BYTES > MAX_TEXT_LENGTH:
         yield "it is too large for an environment variable; put it in a file of its own, and set that file's path"
     for caveat in (caveat for reader in file.readers for caveat in reader.caveats if caveat.kind == "obstacle"):
-        if re.match(caveat.references, f"{name}={candidate.found.value}", re.DOTALL):
+        if re.match(caveat.reference_pattern, f"{name}={candidate.found.value}", re.DOTALL):
             indexed = next(each for each in layout.imported if each.path == file.path)
             if choose_form(layout, indexed, name, candidate.found.value).form == "reference":
                 yield caveat.text
@@ -101,6 +101,6 @@ def _check_template(candidate: ImportCandidate, layout: DotenvLayout, *, is_shad
     advice = "move the secret to a separate variable"
     if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
         yield f"it mixes a secret with other variables; {advice}"
-    for part in sorted(collect_dependencies(layout, candidate.reading.parts)):
+    for part in sorted(collect_dependencies(layout, candidate.reading.used_variables)):
         if layout.loaders and (other_files := layout.find_other_files(part, layout.find_primary_file(part))):
             yield f"it is built from {part}, which {os.path.relpath(other_files[0].path)} also sets; {advice}"

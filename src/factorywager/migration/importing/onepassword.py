@@ -68,9 +68,9 @@ def find_op_values(files: Sequence[ImportFile], environment: Mapping[str, str]) 
         if b"op://" not in file.source.raw or sops.is_encrypted(file.source.raw):
             continue
         known = dict(environment)
-        for found in file.source.found:
+        for found in file.source.values:
             text, parts = _expand(file, found, known)
-            written = _read_written(file, found).strip("'\"")
+            written = _read_raw_value(file, found).strip("'\"")
             # a line that is built from ${NAME} can stay in the file, but not every loader expands $NAME
             if has_op_reference(written if "${" in written else text):
                 op_value = OpValue(file, found.key, text)
@@ -125,15 +125,15 @@ def _check_value(op_value: OpValue) -> OpValue:
     return op_value
 
 
-def _read_written(file: ImportFile, found: FoundValue) -> str:
-    if not found.places:
+def _read_raw_value(file: ImportFile, found: FoundValue) -> str:
+    if not found.slots:
         return found.value
-    return file.source.raw[found.places[-1].begin : found.places[-1].end].decode().replace("\r\n", "\n")
+    return file.source.raw[found.slots[-1].begin : found.slots[-1].end].decode().replace("\r\n", "\n")
 
 
 def _expand(file: ImportFile, found: FoundValue, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
     """A value as ``op run`` reads it, and the variables that it is built from; ``None`` for one that is not set."""
-    written, parts = _read_written(file, found), dict[str, str | None]()
+    written, parts = _read_raw_value(file, found), dict[str, str | None]()
     if "$" not in written:
         return found.value, parts
     if written.startswith("'"):

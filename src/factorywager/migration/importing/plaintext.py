@@ -9,16 +9,16 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...detection.heuristics import Appearance
-from ...detection.names import classify_name, explains_random_value
+from ...detection.names import classify_name, name_implies_random_value
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...formats.classification import CONFIGURATION, find_suspicion, rate_randomness
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
 from ...project import value_files
-from ...project.dotenv.file_names import is_copy
+from ...project.dotenv.file_names import is_backup_copy
 from ...project.dotenv.values import is_sample
-from ...project.location import USUAL_DOTENV
+from ...project.location import COMMON_DOTENV_NAMES
 from ...system.git import read_committed_file
 from ...system.repositories import find_worktree_root
 from ..selection import find_secret_reason
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 _READ_TIMEOUT: Final = 10  # for reading one file, and its committed version
 _ENV_IN_NAME: Final = r"(?i)(?<![a-z])(?:env|dev\.vars)(?![a-z]|\.(?:py|[cm]?[jt]s|rb|php|go)\b)"
 # Files that projects use in place of .env, with their formats and the way out.
-_ALTERNATIVES: Final = (
+_OTHER_SECRET_FILES: Final = (
     (".envrc", "shell", "move those lines to .env, and run `fw import`"),
     (".streamlit/secrets.toml", "toml", "`fw import` leaves it, because st.secrets reads only that file"),
 )
@@ -45,7 +45,7 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     """One warning for each group of values that may be secrets.  It judges lines as `import` does."""
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
-    imported.update(layout.locate(name) for name in USUAL_DOTENV)
+    imported.update(layout.resolve_path(name) for name in COMMON_DOTENV_NAMES)
     files = []
     for path in paths:
         if (file := (yield from _read_file(path, is_selected=path in imported))) is not None:
@@ -64,7 +64,7 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
                 f"{file.display_path} seems to have a secret in a comment or command ({where}); remove it by hand"
             )
     # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
-    rest = [each for each in candidates if each.reason or not _is_identifier(each)]
+    rest = [each for each in candidates if each.secret_reason or not _is_identifier(each)]
     return warnings + (yield from describe_leftovers(rest, layout))
 
 
@@ -77,17 +77,17 @@ def describe_leftovers(candidates: Sequence[ImportCandidate], layout: DotenvLayo
     warnings = list(_describe_values(candidates, layout))
     for folder in _list_folders(layout):
         warnings += _describe_copies(folder, layout)
-        warnings += yield from describe_alternatives(folder)
+        warnings += yield from describe_other_secret_files(folder)
     return warnings
 
 
-def describe_alternatives(folder: str) -> Flow[list[str]]:
+def describe_other_secret_files(folder: str) -> Flow[list[str]]:
     """Warnings for the files of a folder that have secrets in place of a dotenv file."""
     warnings = []
-    for name, format_name, advice in _ALTERNATIVES:
+    for name, format_name, advice in _OTHER_SECRET_FILES:
         source = yield from _read_source(os.path.join(folder, name), format_name)
-        if source is not None and (names := [each.key for each in source.found if find_secret_reason(source, each)]):
-            warnings.append(f"{source.given} has {join_names(names)} in plaintext; {advice}")
+        if source is not None and (names := [each.key for each in source.values if find_secret_reason(source, each)]):
+            warnings.append(f"{source.given_path} has {join_names(names)} in plaintext; {advice}")
     return warnings
 
 
@@ -108,7 +108,7 @@ def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout
 
 def _is_movable_secret(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     """Whether a value is a secret, and not a dummy that a test file, a commit or an override is expected to have."""
-    if candidate.reason is None or is_reference(candidate.found.value) or _is_sample(candidate, layout):
+    if candidate.secret_reason is None or is_reference(candidate.found.value) or _is_sample(candidate, layout):
         return False
     file, value = candidate.file, candidate.found.value
     if candidate.is_committed and not file.is_selected:  # test keys are often random, so only an issuer's shape counts
@@ -121,19 +121,19 @@ def _is_movable_secret(candidate: ImportCandidate, layout: DotenvLayout) -> bool
 
 def _is_random_setting(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     is_own = candidate.file.is_selected and not candidate.is_committed and candidate.skip_reason == CONFIGURATION
-    if not is_own or candidate.reason is not None:
+    if not is_own or candidate.secret_reason is not None:
         return False
     return rate_randomness(candidate.found.value) is Appearance.RANDOM and not _is_sample(candidate, layout)
 
 
 def _is_identifier(candidate: ImportCandidate) -> bool:
-    return classify_name(candidate.name, candidate.found.value) is False and explains_random_value(candidate.name)
+    return classify_name(candidate.name, candidate.found.value) is False and name_implies_random_value(candidate.name)
 
 
 def _is_sample(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     """Whether the example file has the value too."""
     lines = (file.lines.get(candidate.name) for file in layout.examples)
-    return any(line is not None and line.text == candidate.reading.written for line in lines)
+    return any(line is not None and line.text == candidate.reading.raw_text for line in lines)
 
 
 def _describe_copies(folder: str, layout: DotenvLayout) -> Iterator[str]:
@@ -141,7 +141,11 @@ def _describe_copies(folder: str, layout: DotenvLayout) -> Iterator[str]:
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):
             path = os.path.join(folder, name)
-            if not re.search(_ENV_IN_NAME, name) or not is_copy(name) or path in map(layout.locate, layout.table.files):
+            if (
+                not re.search(_ENV_IN_NAME, name)
+                or not is_backup_copy(name)
+                or path in map(layout.resolve_path, layout.table.files)
+            ):
                 continue
             file = layout.read_file(path)
             lines = [] if file is None else [line for line in file.lines.values() if line.form == "value"]
@@ -152,7 +156,7 @@ def _describe_copies(folder: str, layout: DotenvLayout) -> Iterator[str]:
 
 
 def _list_folders(layout: DotenvLayout) -> list[str]:
-    paths = map(layout.locate, layout.table.files)
+    paths = map(layout.resolve_path, layout.table.files)
     return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
 
 
@@ -183,5 +187,9 @@ def _group_names(candidates: Iterable[ImportCandidate]) -> list[tuple[ImportFile
 
 def _format_import(file: ImportFile, names: Sequence[str], *, is_setting: bool = False) -> str:
     """The command that moves these variables, and no committed default beside them."""
-    only = [word for name in names for word in ("--only", name)] if is_setting or file.committed is not None else []
+    only = (
+        [word for name in names for word in ("--only", name)]
+        if is_setting or file.committed_content is not None
+        else []
+    )
     return f"fw import {join_arguments([file.display_path, *only])}"

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...errors import ConflictError
 from ...model import Ref
 from ...model.reference import format_reference, is_reference
-from ...project.dotenv.defaults import search_setters
+from ...project.dotenv.defaults import find_files_with_defaults
 from ...project.dotenv.file_names import is_example
 from ...project.dotenv.forms import FormChoice, choose_form
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
-from ...project.dotenv.lines import is_turbo_reference, make_reference, name_shadowed_entry
+from ...project.dotenv.lines import get_shadowed_entry_name, is_turbo_reference, make_reference
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
 from ...project.dotenv.values import DotenvExpander, collect_dependencies, unquote_template
@@ -41,8 +41,9 @@ class SecretMove(NamedTuple):
 
     Attributes:
         found: with the text that is stored.
-        text: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
-        delivered: the value that programs get; `UNREAD_VALUE` if an earlier import moved it, and it cannot be read now.
+        replacement: what its line gets: ``fw://…`` for a comment, ``${…}`` for a reference; empty if it stays as it is.
+        delivered_value: the value that programs get; `UNREAD_VALUE` if an earlier import moved it, and it cannot be
+        read now.
         is_new: whether it leaves the file now; an earlier import moved it otherwise.
         is_displaced: whether an earlier secret goes to another entry now, because ``.env.local`` takes its own.
     """
@@ -50,8 +51,8 @@ class SecretMove(NamedTuple):
     file: ImportFile
     found: FoundValue
     entry: str
-    text: str
-    delivered: str
+    replacement: str
+    delivered_value: str
     is_new: bool = True
     is_shadowed: bool = False
     reason: str | None = None
@@ -63,7 +64,7 @@ class SecretMove(NamedTuple):
     @property
     def is_reference(self) -> bool:
         """Whether its line becomes a reference now."""
-        return self.text.startswith("$")
+        return self.replacement.startswith("$")
 
 
 class FolderPlan(NamedTuple):
@@ -71,7 +72,7 @@ class FolderPlan(NamedTuple):
 
     Attributes:
         table: its ``[dotenv]`` table from now on.
-        left: the values that stay in their files, with the reasons.
+        skipped: the values that stay in their files, with the reasons.
         derived_variables: the variables that stay, and that are built from secrets.
         contents: the files' new bytes, by real path.
         replaceable_entries: entries whose value goes to another entry, so that they may be overwritten.
@@ -82,7 +83,7 @@ class FolderPlan(NamedTuple):
     files: Sequence[ImportFile]
     table: DotenvTable
     moves: Sequence[SecretMove]
-    left: Sequence[ImportCandidate]
+    skipped: Sequence[ImportCandidate]
     derived_variables: Sequence[str]
     contents: Mapping[str, bytes]
     replaceable_entries: frozenset[str]
@@ -152,15 +153,15 @@ class _FolderPlanner:
         self._table = _draft_table(context, target, files)
         self._original = self._layout = DotenvLayout(self._table, context.top)
         self._candidates = list_candidates(target, files, self._layout, context.selection, context.op_values)
-        self._readings = {each.name: each.reading for each in self._candidates if each.reading.parts}
-        self._parts = {part for reading in self._readings.values() for part in reading.parts}
+        self._readings = {each.name: each.reading for each in self._candidates if each.reading.used_variables}
+        self._parts = {part for reading in self._readings.values() for part in reading.used_variables}
         self._plain = {each.name: each.found.value for each in self._candidates if each.file.mode is None}
         self._entries = EntryNamer(context.operations, target)
 
     def plan_file(self, file: ImportFile) -> Flow[None]:
         """Plan the values of one file, and the lines that an earlier import left in it."""
         indexed = next(each for each in self._layout.imported if each.path == file.path)
-        service = self._target.name_service(file.mode or self._context.profile)
+        service = self._target.get_profile_service(file.mode or self._context.profile)
         file_candidates = [each for each in self._candidates if each.file is file]
         self._left += [each for each in file_candidates if not each.is_wanted]
         wanted = [each for each in file_candidates if each.is_wanted]
@@ -172,17 +173,21 @@ class _FolderPlanner:
                 )
                 if value is None:
                     self._left.append(
-                        candidate._replace(reason=None, skip_reason="a reference", must_stay=True, is_wanted=False)
+                        candidate._replace(
+                            secret_reason=None, skip_reason="a reference", must_stay=True, is_wanted=False
+                        )
                     )
                     continue
                 text = value.reveal()
                 candidate = candidate._replace(found=candidate.found._replace(value=text))  # noqa: PLW2901
             self._plan_value(candidate, indexed, service)
-        for found, entry in (yield from self._entries.list_earlier(file.mode or self._context.profile, indexed)):
-            self._plan_earlier(file, indexed, found, entry, service)
-        moves = [move for move in self._moves.values() if move.file is file and move.text]
-        raw = replace_values(file.source.raw, [(move.found, move.text) for move in moves if move.is_new])
-        if relinked := {move.found.key: move.text for move in moves if not move.is_new}:
+        for found, entry in (
+            yield from self._entries.list_already_imported(file.mode or self._context.profile, indexed)
+        ):
+            self._plan_already_imported(file, indexed, found, entry, service)
+        moves = [move for move in self._moves.values() if move.file is file and move.replacement]
+        raw = replace_values(file.source.raw, [(move.found, move.replacement) for move in moves if move.is_new])
+        if relinked := {move.found.key: move.replacement for move in moves if not move.is_new}:
             raw = replace_lines(raw, relinked)
         if raw != file.source.raw:
             self._contents[indexed.real_path] = raw
@@ -192,7 +197,9 @@ class _FolderPlanner:
         """The plan, once all files are planned."""
         order = {file.path: index for index, file in enumerate(self._files)}
         moves = sorted(self._moves.values(), key=lambda move: (order[move.file.path], move.found.line or 0))
-        stored = {move.found.key: move.delivered for move in moves if move.file.mode is None and not move.is_shadowed}
+        stored = {
+            move.found.key: move.delivered_value for move in moves if move.file.mode is None and not move.is_shadowed
+        }
         layout = DotenvLayout(self._table._replace(variables=list(stored)), self._context.top, contents=self._contents)
         expander, dependents = (
             DotenvExpander(layout, {}, stored.get),
@@ -209,12 +216,14 @@ class _FolderPlanner:
             if not names.isdisjoint(file.lines)
         ]
         others = [each for each in others if (each.count(os.sep) > 1 or is_example(each)) and each[:2] != os.pardir]
-        others += self._list_deep_setters(layout, stored)
+        others += self._list_nested_default_files(layout, stored)
         # the manifest is shared, so it names a file outside of the repository only if a reference needs that
         used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
         table = self._table._replace(
             files=[
-                each for each in self._table.files if each in self._target.table.files or layout.locate(each) in used
+                each
+                for each in self._table.files
+                if each in self._target.dotenv_table.files or layout.resolve_path(each) in used
             ],
             others=[each.replace(os.sep, "/") for each in others],
         )
@@ -223,7 +232,7 @@ class _FolderPlanner:
             self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
         )
 
-    def _list_deep_setters(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
+    def _list_nested_default_files(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
         """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
         nearby, folder = DotenvLayout(self._table._replace(others=[]), self._context.top), self._target.folder
         paths = {
@@ -239,10 +248,10 @@ class _FolderPlanner:
         stronger = self._moves.get((file.path + ".local", name))
         value: str | None = found.value
         if candidate.is_template:
-            template = unquote_template(candidate.reading.written)
+            template = unquote_template(candidate.reading.raw_text)
             value = template and DotenvExpander(self._original, {}, self._plain.get).read(name)
             found = found._replace(value=template or "")
-        entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered != value
+        entry, is_shadowed = self._entries.get_name(name), stronger is not None and stronger.delivered_value != value
         stay_reason = find_reason_to_stay(
             candidate, self._target, self._layout, self._files, is_part=name in self._parts, is_shadowed=is_shadowed
         )
@@ -260,11 +269,15 @@ class _FolderPlanner:
             return
         if choice.reason:
             self._cautions.setdefault(choice.reason, []).append(name)
-        entry = name_shadowed_entry(entry) if is_shadowed else entry
+        entry = get_shadowed_entry_name(entry) if is_shadowed else entry
         text = self._format_line_text(choice.form, name, Ref(service, entry), is_shadowed=is_shadowed)
-        self._moves[file.path, name] = SecretMove(file, found, entry, text, value, True, is_shadowed, candidate.reason)
+        self._moves[file.path, name] = SecretMove(
+            file, found, entry, text, value, True, is_shadowed, candidate.secret_reason
+        )
 
-    def _plan_earlier(self, file: ImportFile, indexed: DotenvFile, found: FoundValue, entry: str, service: str) -> None:
+    def _plan_already_imported(
+        self, file: ImportFile, indexed: DotenvFile, found: FoundValue, entry: str, service: str
+    ) -> None:
         """Adjust the line of a secret that is in the store already, as new files or loaders require."""
         name, line = found.key, indexed.lines[found.key]
         stronger = self._moves.get((file.path + ".local", name))
@@ -277,7 +290,7 @@ class _FolderPlanner:
         is_displaced = is_displaced and found.value != UNREAD_VALUE
         if is_displaced:  # .env.local takes the entry
             self._replaces.add(entry)
-            entry = name_shadowed_entry(entry)
+            entry = get_shadowed_entry_name(entry)
         # Without the value, a line changes only if that is safe for any value, or if `run` would fail otherwise.
         choice = self._choose_form(indexed, name, _WORST_CASE_VALUE if found.value == UNREAD_VALUE else found.value)
         if choice.form == "value" and found.value == UNREAD_VALUE:
@@ -327,13 +340,13 @@ class _FolderPlanner:
 
 def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[ImportFile]) -> DotenvTable:
     """Draft the table with these files, their loaders, and every file below that may set the same variables."""
-    before, folder = target.table, target.folder
+    before, folder = target.dotenv_table, target.folder
     found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER_LOADER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
-    names = {*before.variables, *(found.key for file in files for found in file.source.found)}
+    names = {*before.variables, *(found.key for file in files for found in file.source.values)}
     others = [path for path in context.dotenv_files if path.startswith(folder + os.sep)]
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),
         loaders=list(dict.fromkeys([*before.loaders, *found])),
-        others=[os.path.relpath(path, folder) for path in [*others, *search_setters(folder, names)]],
+        others=[os.path.relpath(path, folder) for path in [*others, *find_files_with_defaults(folder, names)]],
     )

@@ -80,7 +80,9 @@ class RepositorySurvey:
         for use in known or uses:
             reader = readers.setdefault(use.loader, DotenvReader(use.loader, use.evidence))
             if use.caveat:
-                readers[use.loader] = reader._replace(caveats=[*reader.caveats, self._fill_in(use, use.caveat, path)])
+                readers[use.loader] = reader._replace(
+                    caveats=[*reader.caveats, self._format_caveat(use, use.caveat, path)]
+                )
         for mention in () if readers else self.find_mentions(path):
             if mention.path.rpartition(".")[2] in LANGUAGES:  # the app loads it in its own way
                 readers.setdefault(UNKNOWN, DotenvReader(UNKNOWN, mention.path))
@@ -98,7 +100,9 @@ class RepositorySurvey:
         uses = self._find_uses(path)
         # A container that gets a whole folder reads the file only if the app has a loader of its own.
         has_own = any(use.loader and use.loader not in _EXTERNAL_LOADERS for use in uses)
-        found = [self._fill_in(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.is_guess)]
+        found = [
+            self._format_caveat(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.is_guess)
+        ]
         return list(dict.fromkeys(found))
 
     def find_mentions(self, path: str) -> list[DotenvMention]:
@@ -127,21 +131,21 @@ class RepositorySurvey:
         return links
 
     @cached_property
-    def _loading(self) -> Collection[str]:
+    def _files_with_loaders(self) -> Collection[str]:
         """The files in which a known loader was found."""
         uses = (use for each in self._uses.values() for _, use in each)
         return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.is_guess}
 
     @cached_property
     def _mentions(self) -> Mapping[str, Sequence[DotenvMention]]:
-        return find_mentions(self._tree, self.files, self._loading)
+        return find_mentions(self._tree, self.files, self._files_with_loaders)
 
     def _search_mentions(self, path: str) -> Mapping[str, Sequence[DotenvMention]]:
         """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""
         if path in self._links.get(os.path.realpath(path), ()):
             return self._mentions
         if path not in self._more_mentions:
-            self._more_mentions[path] = find_mentions(self._tree, [path], self._loading)
+            self._more_mentions[path] = find_mentions(self._tree, [path], self._files_with_loaders)
         return self._more_mentions[path]
 
     def _list_names(self, path: str) -> set[str]:
@@ -160,7 +164,7 @@ class RepositorySurvey:
         )
         return [use for _, use in sorted(ranked.items()) if not (use.loader and use.is_guess and is_certain)]
 
-    def _fill_in(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
+    def _format_caveat(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
         evidence, file = os.path.relpath(use.evidence, self.top), os.path.relpath(path, self.top)
         return caveat._replace(text=caveat.text.format(evidence=evidence, file=file))
 

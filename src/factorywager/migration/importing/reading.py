@@ -29,14 +29,14 @@ class ImportFile(NamedTuple):
 
     Attributes:
         path: absolute, as its loaders name it.
-        committed: the file as git's last commit has it; ``None`` if it is not there.
+        committed_content: the file as git's last commit has it; ``None`` if it is not there.
         is_selected: whether its secrets move; other files of the project only have their earlier lines adjusted.
     """
 
     path: str
     source: ValueFile
     readers: Sequence[DotenvReader]
-    committed: bytes | None
+    committed_content: bytes | None
     is_selected: bool = True
 
     @property
@@ -47,7 +47,7 @@ class ImportFile(NamedTuple):
     @property
     def display_path(self) -> str:
         """Its name in messages."""
-        return self.source.given or ""
+        return self.source.given_path or ""
 
     @property
     def loaders(self) -> list[DotenvLoader]:
@@ -58,43 +58,43 @@ class ImportFile(NamedTuple):
     def is_line_committed(self, number: int) -> bool:
         """Whether git's last commit has this line too; the first is 1."""
         line = self.source.raw.split(b"\n")[number - 1].strip()
-        return line in map(bytes.strip, (self.committed or b"").splitlines())
+        return line in map(bytes.strip, (self.committed_content or b"").splitlines())
 
 
-class LineReading(NamedTuple):
+class ParsedValue(NamedTuple):
     """One line's value, as the project's loaders parse it.
 
     Attributes:
-        written: the value as the file has it, with its quotes.
+        raw_text: the value as the file has it, with its quotes.
         value: ``None`` if they disagree, or if one changes it in a way that is not certain.
         problem: why there is no value, as a clause.
-        parts: the variables that it is built from.
+        used_variables: the variables that it is built from.
     """
 
-    written: str
+    raw_text: str
     value: str | None
     problem: str = ""
-    parts: Sequence[str] = ()
+    used_variables: Sequence[str] = ()
 
 
 def read_line(
     file: ImportFile, found: FoundValue, loaders: Sequence[DotenvLoader], variables: Collection[str]
-) -> LineReading:
+) -> ParsedValue:
     """Read one line as each loader does.  Without a known loader, it is read as python-dotenv does.
 
     Args:
         variables: those that the project's dotenv files set.
     """
-    if not found.places:
-        return LineReading("", found.value)
-    raw, place = file.source.raw, found.places[-1]
+    if not found.slots:
+        return ParsedValue("", found.value)
+    raw, place = file.source.raw, found.slots[-1]
     written = raw[place.begin : place.end].decode().replace("\r\n", "\n")
     parts = [name for name in list_used_variables(written) if name in variables or f"${{{name}" in written]
     loaders = [each for each in loaders if each.name != UNKNOWN]
     if len(loaders) > 1:  # make keeps quotes, and leaves them to the shell of a recipe
         loaders = [each for each in loaders if each.name != "make"]
     if not loaders:
-        return LineReading(written, None if "${" in written else found.value, "it is built from other variables", parts)
+        return ParsedValue(written, None if "${" in written else found.value, "it is built from other variables", parts)
     start = max(raw.rfind(b"\n", 0, place.begin) + 1, 0)
     before = raw[start : place.begin].decode().rpartition("\r")[2].removeprefix("\ufeff")
     rest = _LINE_REST.match(raw, place.end)
@@ -102,9 +102,9 @@ def read_line(
     values: dict[str, DotenvLoader] = {}
     for loader in loaders:
         if not is_plain_assignment(loader, before, after):
-            return LineReading(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
+            return ParsedValue(written, None, f"{loader.title} does not read its line as NAME=VALUE", parts)
         if (value := parse_written_value(loader, written)) is None:
-            return LineReading(
+            return ParsedValue(
                 written,
                 None,
                 f"{loader.title} may alter the special characters in its value; {_advise(written)}",
@@ -113,11 +113,11 @@ def read_line(
         values.setdefault(value, loader)
     if len(values) > 1:
         first, second, *_ = values.values()
-        return LineReading(written, None, f"{first.title} and {second.title} read its value differently", parts)
-    return LineReading(written, next(iter(values)), "", [name for name in parts if name in variables])
+        return ParsedValue(written, None, f"{first.title} and {second.title} read its value differently", parts)
+    return ParsedValue(written, next(iter(values)), "", [name for name in parts if name in variables])
 
 
-def has_own_secret(written: str) -> bool:
+def has_literal_secret(written: str) -> bool:
     """Whether a value that is built from others also has a secret in plaintext: ``postgres://app:hunter2@${HOST}``."""
     text = written.strip("'\"`")
     if (
@@ -128,11 +128,11 @@ def has_own_secret(written: str) -> bool:
     return "://" not in rest and judge_value("", rest).suspicion is not None
 
 
-def list_dependents(readings: Mapping[str, LineReading], names: Collection[str]) -> set[str]:
+def list_dependents(readings: Mapping[str, ParsedValue], names: Collection[str]) -> set[str]:
     """The variables that are built from one of these, directly or not."""
     users: dict[str, list[str]] = {}
     for name, reading in readings.items():
-        for part in reading.parts:
+        for part in reading.used_variables:
             users.setdefault(part, []).append(name)
     found, pending = set[str](), list(names)
     while pending:

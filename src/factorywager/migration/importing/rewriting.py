@@ -23,13 +23,13 @@ def replace_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
     """
     edits: list[tuple[int, int, bytes]] = []
     for found, text in changes:
-        for place in found.places:
+        for place in found.slots:
             glue = b" " if raw.startswith(b"#", place.end) else b""
             edits.append((place.begin, place.end, text.encode() + glue))
-        commented = [*(() if text.startswith("$") else found.places), *found.overridden_places]
+        commented = [*(() if text.startswith("$") else found.slots), *found.overridden_slots]
         starts = [_find_line_start(raw, place.begin) for place in commented]
         starts += [
-            end.end() for place in found.overridden_places for end in _NEWLINE.finditer(raw, place.begin, place.end)
+            end.end() for place in found.overridden_slots for end in _NEWLINE.finditer(raw, place.begin, place.end)
         ]
         edits += [(start, start, b"# ") for start in starts]
     parts, offset = [], 0

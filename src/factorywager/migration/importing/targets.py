@@ -14,7 +14,7 @@ from ...project.location import may_have_project
 from ...project.manifest.compiled import DotenvTable
 from ...project.manifest_file import ManifestFile, find_manifest_in
 from ...project.needs.declaration_drafts import DeclarationDrafts
-from ...project.needs.initial import name_subproject_service
+from ...project.needs.initial import derive_subproject_service
 from ...project.project import Project, load_project
 from ..project_services import ProjectServices
 from .finding import is_app, may_include
@@ -34,15 +34,15 @@ class ImportTarget(NamedTuple):
     Attributes:
         service: the service of its entries in the default profile.
         project: the project that applies to the folder now, which may be a parent's.
-        file: its own manifest; ``None`` if it has none yet.
-        written: the tables of that manifest.
+        manifest_file: its own manifest; ``None`` if it has none yet.
+        manifest_tables: the tables of that manifest.
     """
 
     folder: str
     service: str
     project: Project | None
-    file: ManifestFile | None
-    written: Mapping[str, Any]
+    manifest_file: ManifestFile | None
+    manifest_tables: Mapping[str, Any]
 
     @property
     def declarations(self) -> Mapping[str, Declaration]:
@@ -50,12 +50,12 @@ class ImportTarget(NamedTuple):
         return {} if self.project is None else self.project.manifest.declarations
 
     @property
-    def table(self) -> DotenvTable:
+    def dotenv_table(self) -> DotenvTable:
         """Its ``[dotenv]`` table; empty if it has none."""
         tables = () if self.project is None else self.project.manifest.dotenvs
         return next((each for each in tables if each.directory == self.folder), DotenvTable(self.folder))
 
-    def name_service(self, profile: str | None) -> str:
+    def get_profile_service(self, profile: str | None) -> str:
         """The service of a profile's entries."""
         return self.service if profile is None else f"{self.service}/{profile}"
 
@@ -92,7 +92,7 @@ def choose_manifest_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     table = next((each for each in project.manifest.dotenvs if each.directory == project.directory), None)
     listed = set() if table is None else {os.path.realpath(os.path.join(table.directory, each)) for each in table.files}
     new = [source for source in sources if source.path not in listed]
-    is_shared = any(found.key in project.manifest.declarations for source in new for found in source.found)
+    is_shared = any(found.key in project.manifest.declarations for source in new for found in source.values)
     return folder if is_shared or (new and not may_include(project.directory, folder)) else project.directory
 
 
@@ -143,7 +143,7 @@ def _choose_service(
         service = drafts.guess_service() or known.preferred or service
         if service in (known.derived, services.default):
             subproject_service = (
-                name_subproject_service(parent_project.manifest, folder)
+                derive_subproject_service(parent_project.manifest, folder)
                 if parent_project and may_include(parent_project.directory, folder)
                 else None
             )

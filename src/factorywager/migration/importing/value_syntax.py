@@ -38,8 +38,10 @@ _MASKS: Final = {"$": "\x00", "\n": "\x01"}
 _OTHER_MASK: Final = "\x02"
 _PAIR: Final = re.compile(r"\\.|\$\$", re.DOTALL)
 # Control characters, and what only some loaders take for white space or a newline.
-_UNCERTAIN: Final = re.compile("[\0-\b\v-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]")
-_UNCERTAIN_BARE: Final = re.compile(r"\A[\s#]|\s\Z|\s#|\n")
+_AMBIGUOUS_CHARACTERS: Final = re.compile(
+    "[\0-\b\v-\x1f\x7f-\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff]"
+)
+_AMBIGUOUS_UNQUOTED: Final = re.compile(r"\A[\s#]|\s\Z|\s#|\n")
 
 _DOLLAR: Final = _list_escapes("$")
 _NODE_DOUBLE: Final = r"\\[\\r]"  # Node's own parser leaves \r alone
@@ -188,7 +190,7 @@ def parse_written_value(loader: DotenvLoader, written: str) -> str | None:
         ``None`` if that is not certain, or if the loader drops a part of the text: it expands ``$word``, ends the value
         at ``#``, or rejects the line.
     """
-    if _UNCERTAIN.search(written):
+    if _AMBIGUOUS_CHARACTERS.search(written):
         return None
     rules = _RULES[loader.syntax]
     quote = written[:1] if written[:1] in rules else _BARE
@@ -199,7 +201,7 @@ def parse_written_value(loader: DotenvLoader, written: str) -> str | None:
     masked = _PAIR.sub(lambda pair: _mask_escape(pair[0], rule), text)
     if quote and (quote in masked or text.endswith("\\")):  # the loader may see the closing quote elsewhere
         return None
-    if not quote and _UNCERTAIN_BARE.search(text):
+    if not quote and _AMBIGUOUS_UNQUOTED.search(text):
         return None
     if rule.unsafe and re.search(rule.unsafe, masked, re.DOTALL):
         return None

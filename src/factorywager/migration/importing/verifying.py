@@ -40,13 +40,13 @@ def check_contents(plan: FolderPlan) -> None:
         moves = [move for move in plan.moves if move.file is file]
         index = index_lines(decode_file_text(file.source.raw))
         lines = {name: line for name, line in index.items() if line.form == "reference"}
-        earlier = {move.found.key: move.delivered for move in moves if not move.is_new}
+        earlier = {move.found.key: move.delivered_value for move in moves if not move.is_new}
         environment = earlier | {lines[name].text: value for name, value in earlier.items() if name in lines}
-        before = earlier | {found.key: found.value for found in file.source.found}
+        before = earlier | {found.key: found.value for found in file.source.values}
         if b"${" in file.source.raw:  # those values were read with this process's variables
             before |= dotenv.read_values(file.source.raw, file.display_path, environment)
         for move in moves:
-            environment[move.text[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
+            environment[move.replacement[2:-1] if move.is_reference else move.found.key] = before[move.found.key]
         actual = {**environment, **dotenv.read_values(after, file.display_path, environment)}
         if changed := [name for name, value in before.items() if actual.get(name) != value]:
             raise ConflictError(
@@ -64,7 +64,7 @@ def check_delivery(
     Raises:
         ConflictError: a value differs, or `run` would fail.
     """
-    moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.text]
+    moves = [] if plan is None else [move for move in plan.moves if move.is_new or move.replacement]
     for mode in dict.fromkeys([None, *(move.file.mode for move in moves if not move.is_reference)]):
         try:
             delivered, hidden = yield from _simulate_delivery(operations, folder, [mode] if mode else profiles, warn)
@@ -131,7 +131,7 @@ def _simulate_delivery(
         return {}, manifest.declarations
     resolver = open_resolver(operations, project)
     try:
-        names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.by_name]
+        names = [name for name in list_deliverable(manifest, "run") if name in resolver.dotenv.layout_by_variable]
         # Each secret is checked in its own folder, and all apps together at the root.
         parent_variables = {
             name for table in manifest.dotenvs if table.directory != project.directory for name in table.variables
@@ -144,12 +144,12 @@ def _simulate_delivery(
         required = delivery.relax_requirements(outcomes)
         missing = [name for name, each in required.items() if each.status is ValueStatus.MISSING_REQUIRED]
         try:
-            resolver.require({name: each for name, each in required.items() if name in names}, at_run=False)
+            resolver.require({name: each for name, each in required.items() if name in names}, is_for_run=False)
         except NotFoundError:
             pass  # it was missing before the import, too
         finally:
             values = reveal_and_wipe(outcomes)
-        inherited = InheritedEnvironment(os.environ, project).own
+        inherited = InheritedEnvironment(os.environ, project).caller_variables
         if missing := [name for name in missing if name not in inherited]:
             warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
         yield from delivery.compute_variables(
@@ -163,10 +163,10 @@ def _simulate_delivery(
 def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str]) -> bool:
     name = move.found.key
     declared = plan.target.declarations.get(name)
-    if not move.is_new and (move.delivered == UNREAD_VALUE or (declared is not None and declared.expand)):
+    if not move.is_new and (move.delivered_value == UNREAD_VALUE or (declared is not None and declared.expand)):
         return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
         loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
-        return variables.get(move.text[2:-1]) == encode_value(loaders, move.delivered, preload=False)
-    is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.left)
-    return move.is_shadowed or is_overridden or variables.get(name) == move.delivered
+        return variables.get(move.replacement[2:-1]) == encode_value(loaders, move.delivered_value, preload=False)
+    is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.skipped)
+    return move.is_shadowed or is_overridden or variables.get(name) == move.delivered_value

@@ -38,7 +38,7 @@ _AGENTS: Final = {
     "claude_desktop_config.json": "claude-desktop",
 }
 _TABLES: Final = (("mcpServers",), ("mcp_servers",), ("servers",), ("mcp", "servers"), ("mcp",))
-_MARK: Final = re.compile(rb'"mcpServers"\s*:\s*\{|^\s*\[mcp_servers[].]', re.MULTILINE)
+_SERVERS_TABLE_PATTERN: Final = re.compile(rb'"mcpServers"\s*:\s*\{|^\s*\[mcp_servers[].]', re.MULTILINE)
 
 
 class McpServerEntry(NamedTuple):
@@ -77,7 +77,7 @@ class McpServerEntry(NamedTuple):
         words = command if isinstance(command, list) else [command, *args] if isinstance(args, list) else []
         return words if words and words[0] and isinstance(words[0], str) else []
 
-    def locate_word(self, index: int) -> KeyPath:
+    def get_argv_path(self, index: int) -> KeyPath:
         """The key path of one element of `argv`."""
         if self.has_command_array:
             return (*self.path, "command", index)
@@ -88,24 +88,24 @@ class McpConfig(NamedTuple):
     """A parsed file.
 
     Attributes:
-        given: its path as the user named it.
+        given_path: its path as the user named it.
         agent: the one that reads it.
         text: its content, without a byte order mark.
     """
 
-    given: str
+    given_path: str
     agent: str
     text: str
     is_toml: bool
     root: Mapping[str, Any]
 
     def __repr__(self) -> str:
-        return f"McpConfig({self.given!r})"
+        return f"McpConfig({self.given_path!r})"
 
     @property
     def project(self) -> str | None:
         """The folder of the file's project; `None` for a user-level file."""
-        path, (name, _) = os.path.abspath(self.given), _match_name(self.given)
+        path, (name, _) = os.path.abspath(self.given_path), _match_name(self.given_path)
         folder = os.path.realpath(path[: -len(name)] if name else os.path.dirname(path))
         home = os.path.realpath(user_home() or os.sep)
         if folder == home or name in (".claude.json", "claude_desktop_config.json", "User/mcp.json"):
@@ -133,7 +133,7 @@ class McpConfig(NamedTuple):
     def reparse(self, text: str) -> McpConfig:
         """The same file with other content."""
         if self.is_toml:
-            return parse_config(text.encode(), self.given, is_toml=True)
+            return parse_config(text.encode(), self.given_path, is_toml=True)
         return self._replace(text=text, root=load_json(text))
 
     def edit_servers(self, edits: Mapping[KeyPath, Callable[[McpConfig], McpConfig]]) -> McpConfig:
@@ -158,7 +158,7 @@ def is_mcp_file(path: str) -> bool:
     except OSError:
         return False
     is_vscode = path_ends_with(path, "mcp.json", ".vscode/settings.json", "User/settings.json") and b'"servers"' in raw
-    return is_vscode or _MARK.search(raw) is not None
+    return is_vscode or _SERVERS_TABLE_PATTERN.search(raw) is not None
 
 
 def parse_config(raw: bytes, filename: str, *, is_toml: bool | None = None) -> McpConfig:

@@ -9,7 +9,7 @@ from ...model.agent_variables import FORWARDED_VARIABLES
 from ...model.settings import BROKER_ENV, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
 from ...system.processes import require_in_path
 from .configs import McpConfig
-from .wrapping import STORE_LOCATORS, McpLauncher
+from .wrapping import STORE_LOCATION_VARIABLES, McpLauncher
 
 PROGRAM: Final = "fw"
 
@@ -25,7 +25,7 @@ def choose_launcher(config: McpConfig, own_path: str, store: str | None) -> McpL
     launcher = McpLauncher(own_path if config.project is None else PROGRAM, ("--store", store) if store else ())
     if config.agent == "codex":
         # The server inherits these, so proxies and cloud profiles are not among them; on Linux `run` recovers those.
-        needed = {*STORE_LOCATORS, *_KEY_FILES, BROKER_ENV, "SYSTEMROOT", "APPDATA", "LOCALAPPDATA"}
+        needed = {*STORE_LOCATION_VARIABLES, *_KEY_FILES, BROKER_ENV, "SYSTEMROOT", "APPDATA", "LOCALAPPDATA"}
         return launcher._replace(forwarded=[name for name in FORWARDED_VARIABLES if name in needed])
     if config.agent == "gemini" and (name := VAULT_KEY_FILE.variable) in os.environ:  # it drops names with KEY
         return launcher._replace(env={name: f"${{{name}:-}}"})

@@ -13,7 +13,7 @@ from ..project_services import ProjectServices
 USER_SERVICE: Final = "user.mcp"
 
 
-def name_service(project: str | None) -> str:
+def choose_mcp_service(project: str | None) -> str:
     """The service for a project's MCP tokens.  It is not the project's own, whose secrets the manifest lists."""
     if project is None:
         return USER_SERVICE

@@ -21,7 +21,7 @@ from ..selection import ChosenValue
 from .configs import McpConfig
 from .names import slugify
 from .tokens import McpToken, find_server_path
-from .wrapping import McpLauncher, list_references, replace_ending, restore_values, wrap_server
+from .wrapping import McpLauncher, list_references, replace_suffix, restore_values, wrap_server
 
 _MIN_VALUE_LENGTH: Final = 8  # characters of a value whose copies are looked for; a shorter one matches by chance
 
@@ -31,14 +31,14 @@ class McpPlan(NamedTuple):
 
     Attributes:
         moved: in the order of the job's values.
-        left: the secrets that stay in the file.
+        skipped: the secrets that stay in the file.
         job: `None` if nothing moves.
     """
 
     config: McpConfig
     service: str
     moved: Sequence[McpToken]
-    left: Sequence[McpToken]
+    skipped: Sequence[McpToken]
     job: MigrationJob | None
 
 
@@ -64,7 +64,7 @@ def plan_mcp_import(
     if not moved:
         return McpPlan(config, service, (), left, None)
     file_format = registry.by_name("toml" if config.is_toml else "json")
-    source = ValueFile(config.given, os.path.realpath(config.given), file_format, raw, ())
+    source = ValueFile(config.given_path, os.path.realpath(config.given_path), file_format, raw, ())
     taken |= {each.text for each in list_references(config)}
     chosen, values = [], {}
     changes: dict[KeyPath, list[tuple[McpToken, str]]] = {}  # by server
@@ -94,7 +94,7 @@ def _wrap_tokens(
 ) -> McpConfig:
     """Put references in place of one server's tokens, and start it through `fw run`."""
     for token, reference in changes:
-        config = replace_ending(config, token.path, token.value, reference)
+        config = replace_suffix(config, token.path, token.value, reference)
     return wrap_server(config, server, [token.path for token, _ in changes], launcher)
 
 
@@ -105,7 +105,7 @@ def _check_servers(old: McpConfig, new: McpConfig, values: dict[str, str]) -> No
     for before, after in pairs:
         if before.argv != after.argv or any(after.env.get(name) != value for name, value in before.env.items()):
             raise ConflictError(
-                f"cannot rewrite the server {before.name} in {old.given} without changing its values; nothing was "
+                f"cannot rewrite the server {before.name} in {old.given_path} without changing its values; nothing was "
                 f"imported",
                 hint=f"import the other servers with `--except {before.name}`",
             )

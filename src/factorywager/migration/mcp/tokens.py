@@ -21,7 +21,7 @@ from ...model.shell import chain_commands
 from .. import drafts
 from .configs import McpConfig, McpServerEntry, is_mcp_file, list_project_configs, parse_config
 from .launching import PROGRAM
-from .wrapping import STORE_LOCATORS, read_wrapper
+from .wrapping import STORE_LOCATION_VARIABLES, read_wrapper
 
 # What agents expand.  Gemini CLI also expands `$NAME`, anywhere in a string.
 _VARIABLE: Final = r"\$\{[^{}]*\}|\{(?:env|file):[^{}]*\}"
@@ -116,7 +116,7 @@ def find_tokens(
     servers, seen = config.servers, set[KeyPath]()
     for server in servers:
         if server.argv:
-            seen |= {server.locate_word(index) for index in range(len(server.argv))}
+            seen |= {server.get_argv_path(index) for index in range(len(server.argv))}
             seen |= {(*server.path, server.env_key, name) for name, value in server.env.items() if type(value) is str}
             tokens += _find_in_command(config, server, settings)
     names = {server.path: server.name for server in servers}
@@ -124,7 +124,7 @@ def find_tokens(
         if path not in seen and _NAMES_OF_VARIABLES.isdisjoint(path):
             owner = find_server_path(names, path)
             if owner or not only_servers:
-                tokens += _judge_other(config, names.get(owner, ""), path, path[len(owner) :], value)
+                tokens += _find_outside_command(config, names.get(owner, ""), path, path[len(owner) :], value)
     return [*tokens, *_find_in_comments(config)]
 
 
@@ -135,10 +135,10 @@ def find_server_path(servers: Container[KeyPath], path: KeyPath) -> KeyPath:
 
 def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collection[str] | None) -> Iterator[McpToken]:
     obstacle = _find_obstacle(config, server)
-    for name, key, path, value in _list_passed(server):
+    for name, key, path, value in _list_env_and_arguments(server):
         is_variable, problem = path[-2] == server.env_key and path[-1] == name, obstacle
-        is_ours = is_variable and (name.startswith(PREFIX) or name in STORE_LOCATORS or name == "PATH")
-        reason = _judge(config, key, value)
+        is_ours = is_variable and (name.startswith(PREFIX) or name in STORE_LOCATION_VARIABLES or name == "PATH")
+        reason = _find_secret_reason(config, key, value)
         if reason is None:
             is_wanted = is_variable and not is_ours and (settings is None or name in settings)
             if not (is_wanted and is_literal_value(name, value) and not _has_variable(config, value)):
@@ -151,12 +151,12 @@ def _find_in_command(config: McpConfig, server: McpServerEntry, settings: Collec
             problem = "the agent expands a variable in this value; write the value out in full, then import again"
         elif "\0" in value or re.search("[\ud800-\udfff]", value):
             problem = "the value is not valid text; fix it, then import again"
-        elif path == server.locate_word(0):
+        elif path == server.get_argv_path(0):
             problem = obstacle or "it is part of the command's name; pass it in a variable, then import again"
         yield McpToken(server.name, make_display_key(name), path, value, reason, problem)
 
 
-def _list_passed(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
+def _list_env_and_arguments(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
     """The server's variables and arguments: a name to show, a name to judge by, the path and the value."""
     words = server.argv
     candidates = [
@@ -172,7 +172,7 @@ def _list_passed(server: McpServerEntry) -> list[tuple[str, str, KeyPath, str]]:
             if label and not may_be_secret(label[0].rstrip("=: ")) and not classify_name(option.lstrip("-"), word):
                 name, value = label["variable"] or label["header"] or label["option"], word[label.end() :]
             if not re.fullmatch(_OPTION, word):
-                candidates.append((name, "" if " " in name else name, server.locate_word(index), value))
+                candidates.append((name, "" if " " in name else name, server.get_argv_path(index), value))
         option = word if re.fullmatch(_OPTION, str(word)) and not word.startswith(("--no-", "--disable-")) else ""
         if option == "-p" and any(each in ("-u", "--user", "--username") for each in words) and "run" not in words:
             option = "--password"
@@ -192,17 +192,19 @@ def _find_obstacle(config: McpConfig, server: McpServerEntry) -> str | None:
     path = str(server.env.get("PATH", "$PATH"))
     if config.project is not None and "PATH" not in path and shutil.which(PROGRAM, path=path) is None:
         return f"the server sets a PATH without {PROGRAM}; add its folder, then import again"
-    for name in (*STORE_LOCATORS, "PYTHONHOME"):
+    for name in (*STORE_LOCATION_VARIABLES, "PYTHONHOME"):
         value = server.env.get(name, os.environ.get(name))
         if value != os.environ.get(name) and not re.fullmatch(rf"\$?\{{?(?:env:)?{name}(?::-)?\}}?", str(value)):
             return f"the server sets {name}, so `fw run` may not reach your store; remove it, then import again"
     return None
 
 
-def _judge_other(config: McpConfig, server: str, path: KeyPath, inner: KeyPath, value: str) -> Iterator[McpToken]:
+def _find_outside_command(
+    config: McpConfig, server: str, path: KeyPath, inner: KeyPath, value: str
+) -> Iterator[McpToken]:
     """A value that is not passed to a command, so `fw run` cannot supply it."""
     name = next((key for key in reversed(inner) if isinstance(key, str)), "")
-    reason = _judge(config, name, value)
+    reason = _find_secret_reason(config, name, value)
     # Agents keep IDs, counters and option names in these files too.
     is_vague = reason == "random" or (reason == "name" and (len(value) < 12 or not re.search(r"\d", value)))
     is_passed = not {*_REMOTE_KEYS, "env", "environment"}.isdisjoint(inner) and bool(server)
@@ -234,7 +236,7 @@ def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
         pairs = re.findall(r"""([\w-]+)["']?\s*[:=,]\s*["']([^"']+)["']""", comment)
         pairs += [("", word) for word in _WORD.findall(comment) if identify_token(word) or "://" in word]
         for name, value in pairs:
-            if reason := _judge(config, name, value):
+            if reason := _find_secret_reason(config, name, value):
                 yield McpToken("", f"line {number}", (), value, reason, "a comment contains a secret; delete it")
                 break
 
@@ -247,7 +249,7 @@ def _remove_variables(config: McpConfig, value: str) -> str:
     return re.sub(rf"{_VARIABLE}|\$\w+" if config.agent == "gemini" else _VARIABLE, "\1", value)
 
 
-def _judge(config: McpConfig, name: str, value: str) -> str | None:
+def _find_secret_reason(config: McpConfig, name: str, value: str) -> str | None:
     """Why a value looks like a secret.  Of one with variables, only the literal parts count."""
     for variable, default in _DEFAULT.findall(value):
         if found := find_suspicion(variable, default):

@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, CorruptError, FactoryWagerError
 from ...model.reference import parse
 from .. import drafts
-from ..write_back import FileWithStandIns, StandIn, StoredEntry, WriteBack, describe_foreign_stand_in
+from ..write_back import FileWithPlaceholders, Placeholder, StoredEntry, WriteBack, describe_foreign_placeholder
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
-from .names import name_service
-from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_ending, restore_values
+from .names import choose_mcp_service
+from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_suffix, restore_values
 
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
@@ -56,7 +56,7 @@ def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[
 
 def read_mcp_files(
     checkout: Checkout, named: Sequence[str], contents: Mapping[str, bytes | None], known: Sequence[str] = ()
-) -> list[FileWithStandIns]:
+) -> list[FileWithPlaceholders]:
     """The named MCP configuration files, or else the project's, with a mark for each reference and no statements.
 
     Args:
@@ -72,14 +72,14 @@ def read_mcp_files(
             for number, each in enumerate(list_references(config)):
                 place = _locate_entry(each)
                 # A cloned file can refer to any secret.
-                is_foreign = config.project is not None and place.ref.service != name_service(config.project)
-                marks.append(StandIn(number, f"{each.name} ({each.server.name})", [place], is_foreign))
-            files.append(FileWithStandIns(path, raw, (), marks, None))
+                is_foreign = config.project is not None and place.ref.service != choose_mcp_service(config.project)
+                marks.append(Placeholder(number, f"{each.name} ({each.server.name})", [place], is_foreign))
+            files.append(FileWithPlaceholders(path, raw, (), marks, None))
     return files
 
 
 def plan_mcp_write_back(
-    file: FileWithStandIns, before: FileWithStandIns | None, stored: Mapping[StoredEntry, Secret]
+    file: FileWithPlaceholders, before: FileWithPlaceholders | None, stored: Mapping[StoredEntry, Secret]
 ) -> WriteBack:
     """A file from `read_mcp_files`, with the stored values in place of its references.
 
@@ -87,11 +87,11 @@ def plan_mcp_write_back(
         before: the same file before undoing, with the marks whose restored values are to be replaced too.
     """
     config, values, problems = parse_config(file.raw, file.path), {}, {}
-    file = file._replace(stand_ins=[*file.stand_ins, *(() if before is None else before.stand_ins)])
-    for mark in file.stand_ins:
-        place = mark.places[0]
+    file = file._replace(placeholders=[*file.placeholders, *(() if before is None else before.placeholders)])
+    for mark in file.placeholders:
+        place = mark.entries[0]
         if mark.is_foreign:
-            problems[mark.variable] = describe_foreign_stand_in(mark)
+            problems[mark.variable] = describe_foreign_placeholder(mark)
             continue
         try:
             values[place] = bytes(stored[place].bytes).decode()
@@ -99,12 +99,12 @@ def plan_mcp_write_back(
             problems[mark.variable] = "not found in the store"
         except (UnicodeDecodeError, FactoryWagerError):
             problems[mark.variable] = "the value is not text"
-    if before is not None and before.stand_ins:
+    if before is not None and before.placeholders:
         for each, path, old in _find_originals(parse_config(before.raw, file.path), config):
             if old != each.text and (place := _locate_entry(each)) in values:
-                config = replace_ending(config, path, old, values[place])
+                config = replace_suffix(config, path, old, values[place])
     texts = {each.text: values[place] for each in list_references(config) if (place := _locate_entry(each)) in values}
-    written = dict.fromkeys(mark.variable for mark in file.stand_ins if mark.variable not in problems)
+    written = dict.fromkeys(mark.variable for mark in file.placeholders if mark.variable not in problems)
     return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)
 
 

@@ -15,7 +15,7 @@ from ...model.reference import SCHEME
 from ...model.settings import HOME, STORE
 from .configs import McpConfig, McpServerEntry
 
-STORE_LOCATORS: Final = (
+STORE_LOCATION_VARIABLES: Final = (
     "HOME",
     "DBUS_SESSION_BUS_ADDRESS",
     "XDG_RUNTIME_DIR",
@@ -25,7 +25,7 @@ STORE_LOCATORS: Final = (
 )
 """The variables that decide which store `fw` opens."""
 
-_START: Final = ["run", "--no-project"]
+_RUN_ARGUMENTS: Final = ["run", "--no-project"]
 _PROGRAM: Final = re.compile(r"(?i)(?:.*[/\\])?(?:fw|factorywager)(?:\.exe)?")
 _REFERENCE: Final = re.compile(rf"{SCHEME}[^\s/]+/[\w.~%-]+\Z")
 
@@ -57,7 +57,7 @@ class WrappedReference(NamedTuple):
 def read_wrapper(server: McpServerEntry) -> list[str] | None:
     """The words up to and including `--`, if the server starts through `fw run --no-project`."""
     words = server.argv
-    if words[1:3] == _START and _PROGRAM.fullmatch(words[0]) and "--" in words[:-1]:
+    if words[1:3] == _RUN_ARGUMENTS and _PROGRAM.fullmatch(words[0]) and "--" in words[:-1]:
         return words[: words.index("--") + 1]
     return None
 
@@ -67,7 +67,7 @@ def list_references(config: McpConfig) -> Iterator[WrappedReference]:
     for server in config.servers:
         if (wrapper := read_wrapper(server)) is not None:
             places = [(name, (*server.path, server.env_key, name)) for name in server.env if name in wrapper]
-            places += [("", server.locate_word(index)) for index in range(len(wrapper), len(server.argv))]
+            places += [("", server.get_argv_path(index)) for index in range(len(wrapper), len(server.argv))]
             for name, path in places:
                 if found := _REFERENCE.search(str(get_value(config, path))):
                     yield WrappedReference(server, name or found[0].rpartition(".")[2], path, found[0])
@@ -81,7 +81,7 @@ def get_value(config: McpConfig, path: KeyPath) -> object:
     return value
 
 
-def replace_ending(config: McpConfig, path: KeyPath, old: str, new: str) -> McpConfig:
+def replace_suffix(config: McpConfig, path: KeyPath, old: str, new: str) -> McpConfig:
     """Replace the end of the string at a path."""
     return _set_string(config, path, str(get_value(config, path)).removesuffix(old) + new)
 
@@ -97,8 +97,8 @@ def wrap_server(config: McpConfig, path: KeyPath, changed: Sequence[KeyPath], la
     if wrapper:
         config = _insert_words(config, server, len(wrapper) - 1, options) if options else config
     else:
-        config = _insert_words(config, server, 1, [*_START, *launcher.options, *options, "--", server.argv[0]])
-        config = _set_string(config, server.locate_word(0), launcher.program)
+        config = _insert_words(config, server, 1, [*_RUN_ARGUMENTS, *launcher.options, *options, "--", server.argv[0]])
+        config = _set_string(config, server.get_argv_path(0), launcher.program)
     forwarded = server.entry.get("env_vars", [])
     if missing := [name for name in launcher.forwarded if name not in forwarded and name not in server.env]:
         config = _insert_strings(config, (*path, "env_vars"), 0, missing)
@@ -117,14 +117,14 @@ def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
 def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig) -> McpConfig:
     for each in list(list_references(config)):
         if each.server.path == path and each.text in values:
-            config = replace_ending(config, each.path, each.text, values[each.text])
+            config = replace_suffix(config, each.path, each.text, values[each.text])
     if any(each.server.path == path for each in list_references(config)):
         return config
     server = _get_server(config, path)
     count = len(read_wrapper(server) or ())
     if not server.has_command_array:
-        config = _set_string(config, server.locate_word(0), server.argv[count])
-    array, text = server.locate_word(1)[:-1], config.text
+        config = _set_string(config, server.get_argv_path(0), server.argv[count])
+    array, text = server.get_argv_path(1)[:-1], config.text
     if config.is_toml:
         text = toml_editing.delete_strings(text, array, count)
     for _ in range(0 if config.is_toml else count):
@@ -142,7 +142,7 @@ def _set_string(config: McpConfig, path: KeyPath, value: str) -> McpConfig:
 
 
 def _insert_words(config: McpConfig, server: McpServerEntry, index: int, words: Sequence[str]) -> McpConfig:
-    *array, position = server.locate_word(index)
+    *array, position = server.get_argv_path(index)
     return _insert_strings(config, tuple(array), int(position), words)
 
 

@@ -115,7 +115,7 @@ def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Itera
     commands = [str(script) for script in folder.read_scripts().values()]
     commands += [line for name in TASK_FILES if name != "package.json" for line in folder.read_text(name).splitlines()]
     strict = "\n".join(each for each in commands if "env-mode" not in each)
-    for name, tool in passing.FILES.items():
+    for name, tool in passing.TOOL_BY_CONFIG_FILE.items():
         text = folder.read_text(name)
         if text and re.search(rf"(?<![\w.-]){tool}(?![\w.-])", strict):
             with suppress(ValueError, RecursionError):

@@ -73,14 +73,14 @@ _READERS: Final[Mapping[str, tuple[str, Callable[[str, Sequence[str]], PassThrou
     "tox.ini": ("tox", _check_tox_ini),
     "tox.toml": ("tox", _check_tox_toml),
 }
-FILES: Final = {file: tool for file, (tool, _) in _READERS.items()}
+TOOL_BY_CONFIG_FILE: Final = {file: tool for file, (tool, _) in _READERS.items()}
 
 
 def find_pass_through_line(file: str, text: str, variables: Sequence[str]) -> PassThroughLine | None:
     """The line that a file needs; ``None`` if it needs none.
 
     Args:
-        file: one of `FILES`.
+        file: one of `TOOL_BY_CONFIG_FILE`.
         variables: those that the tool's tasks read.
 
     Raises:

@@ -15,17 +15,17 @@ from typing import TYPE_CHECKING, Final
 from ...model.shell import quote_argument
 from ...system.files.descriptor import is_link
 from .file_names import parse_mode
-from .forms import find_obstacle, is_store_first
-from .layout import is_searched, read_source
+from .forms import find_reference_obstacle, is_store_first
+from .layout import read_source, should_search_folder
 from .modes import TEST, is_loaded_in, is_test_path
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
 
-_CODE: Final = (
+_CODE_SUFFIXES: Final = (
     ".py", ".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".rb", ".rake", ".php", ".go", ".rs",
 )  # fmt: skip
-_SCRIPTS: Final = (
+_SCRIPT_SUFFIXES: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
 _MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
@@ -33,7 +33,7 @@ _MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
 _VARIABLE: Final = r"""(?:env|ENV|environ|_SERVER)(?:\.NAME\b|\[["']NAME["']\])"""
 _ASSIGNS: Final = r"""(?:VARIABLE\s*=(?!=)|(?:[sS]etenv|putenv|set_var)\(\s*["']NAME["'=])"""
-_READS_OR: Final = (
+_READ_WITH_FALLBACK: Final = (
     r"""(?:(?:[gG]etenv|environ\.get|ENV\.fetch)\(\s*["']NAME["']\s*(?:,|\)\s*(?:or\b|\?:))"""
     r"""|VARIABLE\s*(?:\|\||\?\?))(?!\s*(?:""|''|None\b))"""
 )
@@ -62,27 +62,27 @@ _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 
 def may_set_defaults(path: str) -> bool:
     """Whether a file is of a kind that `has_default` understands."""
-    return path.endswith(_CODE + _SCRIPTS) and not path.endswith("Dockerfile")
+    return path.endswith(_CODE_SUFFIXES + _SCRIPT_SUFFIXES) and not path.endswith("Dockerfile")
 
 
 def applies_to_tests(path: str, directory: str) -> bool:
     """Whether a default is meant for tests, or is in a script that may run them, and not in the app's own code."""
-    return not path.endswith(_CODE) or is_test_path(path, directory)
+    return not path.endswith(_CODE_SUFFIXES) or is_test_path(path, directory)
 
 
 def has_default(path: str, directory: str, text: str, name: str) -> bool:
     """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
     text = re.sub(_COMMENT, "", text, flags=re.DOTALL)
-    patterns = list(_IN_CODE if path.endswith(_CODE) else _IN_SCRIPT)
-    if path.endswith(_CODE):
-        patterns += [_READS_OR] if is_test_path(path, directory) else []
+    patterns = list(_IN_CODE if path.endswith(_CODE_SUFFIXES) else _IN_SCRIPT)
+    if path.endswith(_CODE_SUFFIXES):
+        patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
         patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
-    pattern = "|".join(patterns).replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READS_OR)
+    pattern = "|".join(patterns).replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READ_WITH_FALLBACK)
     pattern = pattern.replace("VARIABLE", _VARIABLE).replace("NAME", re.escape(name))
     return re.search(pattern, text, re.DOTALL) is not None
 
 
-def search_setters(folder: str, names: Collection[str]) -> list[str]:
+def find_files_with_defaults(folder: str, names: Collection[str]) -> list[str]:
     """Walk a folder for files with defaults: for each variable the nearest one, preferring one that tests apply."""
     return sorted(set(_search_by_name(folder, names).values()))
 
@@ -90,8 +90,8 @@ def search_setters(folder: str, names: Collection[str]) -> list[str]:
 def list_setter_warnings(layout: DotenvLayout) -> list[str]:
     """A warning for each file whose value may lose to a stored secret under `run`.  This walks the folder."""
     directory, loaders = layout.table.directory, layout.loaders
-    lines = {name: line for name in layout.table.variables if (line := layout.find_line(name)) and line.is_moved}
-    can_refer = bool(loaders) and find_obstacle(loaders, "", has_plain=False) is None
+    lines = {name: line for name in layout.table.variables if (line := layout.find_line(name)) and line.refers_to_store}
+    can_refer = bool(loaders) and find_reference_obstacle(loaders, "", has_plain=False) is None
     setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
     found: dict[str, list[str]] = {}
     for name, line in lines.items():
@@ -104,7 +104,7 @@ def list_setter_warnings(layout: DotenvLayout) -> list[str]:
         if name in setters and not (is_exact and known):
             paths.append(setters[name])
         for path in paths:
-            if path not in map(layout.locate, layout.table.hides):
+            if path not in map(layout.resolve_path, layout.table.hides):
                 found.setdefault(path, []).append(name)
     return [_describe(layout, path, names, can_refer=can_refer) for path, names in found.items()]
 
@@ -150,5 +150,5 @@ def _walk(top: str) -> Iterator[str]:
         folder, subfolders, files = next(os.walk(pending.popleft()), ("", [], []))
         if folder == top or {".git", "pyvenv.cfg", "conda-meta"}.isdisjoint([*subfolders, *files]):
             yield from (os.path.join(folder, name) for name in sorted(files) if may_set_defaults(name))
-            paths = (os.path.join(folder, name) for name in sorted(subfolders) if is_searched(name))
+            paths = (os.path.join(folder, name) for name in sorted(subfolders) if should_search_folder(name))
             pending += [path for path in paths if not is_link(path)]

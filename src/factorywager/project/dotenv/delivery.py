@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, FactoryWagerError, LockedError, NotFoundError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 from ...model.reference import SCHEME, format_reference
-from ...model.settings import FORWARDED
+from ...model.settings import FORWARDED_STORE
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
-from .forms import encode_value, find_obstacle, list_needing_preload
-from .lines import name_shadowed_entry
+from .forms import encode_value, find_reference_obstacle, list_needing_preload
+from .lines import get_shadowed_entry_name
 from .loaders import TOX, TURBO
 from .preload import add_preloads
 from .routing import VariableRouter
@@ -88,8 +88,8 @@ class DotenvDelivery:
     Attributes:
         variables: all that are to be set.
         unset: the caller's variables that only hold what a shell made of a reference.
-        routing: decides on the plain variables.
-        known: the names that other profiles and apps declare.
+        router: decides on the plain variables.
+        declared_elsewhere: the names that other profiles and apps declare.
         protected: the variables that were skipped for a shell, whose hook never prompts.
         modes: those whose files gave plain variables, because the command evidently runs in them.
         services: of the apps of a monorepo that gave plain variables, by variable.
@@ -98,14 +98,14 @@ class DotenvDelivery:
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
-        self.known: set[str] = set()
+        self.declared_elsewhere: set[str] = set()
         self.protected: list[str] = []
         self.modes: set[str] = set()
         self.services: dict[str, str] = {}
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_caller_variables(request.environment, callers_first=request.callers_first)
-        self.routing = VariableRouter(
+        self.router = VariableRouter(
             request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
         )
         self._other_secrets: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
@@ -113,7 +113,7 @@ class DotenvDelivery:
         self._need_preload: set[DotenvLoader] = set()
         self._blank: list[str] = []  # the variables whose empty lines decide
         self._tox_folders: list[str] = []
-        resolver.operations.unlocker.announce(self._list_entries)
+        resolver.operations.unlocker.expect_refs(self._list_entries)
 
     def relax_requirements(self, outcomes: Mapping[str, ValueOutcome]) -> dict[str, ValueOutcome]:
         """Return the outcomes to check, without requiring those that a dotenv file sets or does not use."""
@@ -121,7 +121,7 @@ class DotenvDelivery:
         for name, outcome in outcomes.items():
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
-            if outcome.is_present or dotenv.find_fallback(name, self.routing.is_loaded) is None:
+            if outcome.is_present or dotenv.find_fallback(name, self.router.is_loaded) is None:
                 kept[name] = self._relax_if_absent(outcome)
         return kept
 
@@ -139,14 +139,16 @@ class DotenvDelivery:
         yield from self._relink(resolver, values)
         plain: dict[str, str] = {}
         for name, value in {**dict.fromkeys(self._blank, ""), **values}.items():
-            layout = dotenv.by_name.get(name)
-            if layout is None or self._is_plain(layout, name, value):
+            layout = dotenv.layout_by_variable.get(name)
+            if layout is None or self._should_set_directly(layout, name, value):
                 plain[name] = value
         for layout in dotenv.layouts:
-            layout_values = {name: value for name, value in values.items() if dotenv.by_name.get(name) is layout}
+            layout_values = {
+                name: value for name, value in values.items() if dotenv.layout_by_variable.get(name) is layout
+            }
             yield from self._deliver_folder(resolver, layout, layout_values, plain)
             if any(not self._is_set_by_caller(resolver, name) for name in layout_values):
-                self.routing.check_files(layout)
+                self.router.warn_if_files_missing(layout)
         if self._request.includes_members:
             yield from self._deliver_members(plain)
         self.variables |= plain
@@ -176,7 +178,7 @@ class DotenvDelivery:
             name: layout
             for name, layout in dotenv.settings.items()
             if name not in environment and name not in self.variables and not is_restricted(name)
-            if name in request.requested or self.routing.allows_setting(layout, name)
+            if name in request.requested or self.router.allows_setting(layout, name)
         }
         return expand_settings(settings, environment, secrets)
 
@@ -208,8 +210,8 @@ class DotenvDelivery:
                 if resolver is not self._resolver:
                     yield from resolver.list_entries(filter(may_deliver, layout.table.variables))
                 for file in layout.imported:
-                    if file.mode is not None and self.routing.is_loaded(layout, file):
-                        other = resolver.open_other(layout.table.directory, file.mode)
+                    if file.mode is not None and self.router.is_loaded(layout, file):
+                        other = resolver.open_directory(layout.table.directory, file.mode)
                         yield from other.list_entries(filter(may_deliver, file.lines))
 
     # --- one folder ---------------------------------------------------------------------------
@@ -222,15 +224,17 @@ class DotenvDelivery:
         if dotenv.find_overriding_file(name) is not None:
             self._blank.append(name)
             self._from_files.add(name)
-        elif dotenv.find_disabled(name) is None and self._resolver.manifest.requires(outcome.declaration):
+        elif dotenv.find_disabling_file(name) is None and self._resolver.manifest.requires(outcome.declaration):
             self._request.mention(f"{name} has no value, and {reason}; run `fw setup {name}` if your app needs it")
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
         """Turn a secret's comment into a reference if another dotenv file now sets the variable too."""
         for layout in resolver.dotenv.layouts if self._request.may_edit else ():
-            candidates = [name for name in layout.table.variables if name in values and name in resolver.dotenv.by_name]
-            need_reference = [name for name in candidates if self.routing.needs_reference(layout, name, values[name])]
+            candidates = [
+                name for name in layout.table.variables if name in values and name in resolver.dotenv.layout_by_variable
+            ]
+            need_reference = [name for name in candidates if self.router.needs_reference(layout, name, values[name])]
             primary_files = [
                 (file, [name for name in need_reference if layout.find_primary_file(name) is file])
                 for file in layout.imported
@@ -247,19 +251,19 @@ class DotenvDelivery:
                         )
                     layout.reload()
 
-    def _is_plain(self, layout: DotenvLayout, name: str, value: str) -> bool:
+    def _should_set_directly(self, layout: DotenvLayout, name: str, value: str) -> bool:
         if name in self._request.requested or self._is_set_by_caller(self._resolver, name):
             return True
         profiles = self._resolver.manifest.profiles
         if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
             return True  # the user chose the profile of that file
         line = layout.find_line(name)
-        if line is not None and line.is_address and not _select_refs(line, self._resolver.list_entries([name])):
+        if line is not None and line.is_uncommented_uri and not _select_refs(line, self._resolver.list_entries([name])):
             self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
             return False
-        if parts := self._resolver.dotenv.parts.get(name):
-            self.routing.check_parts(layout, name, parts)
-        return self.routing.allows_plain(layout, name, value, is_stored=name not in self._from_files)
+        if parts := self._resolver.dotenv.template_inputs.get(name):
+            self.router.warn_of_ignored_inputs(layout, name, parts)
+        return self.router.can_set_directly(layout, name, value, is_stored=name not in self._from_files)
 
     def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
@@ -274,10 +278,10 @@ class DotenvDelivery:
             plain: the variables that the program gets under their own names; this adjusts them.
         """
         if TOX in layout.table.loaders:
-            self._tox_folders += [layout.table.directory, layout.top]
+            self._tox_folders += [layout.table.directory, layout.search_root]
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
         values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
-        self.routing.check_unresolved(layout, plain)
+        self.router.warn_of_op_references(layout, plain)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
             if file.mode is None or file.mode in resolver.manifest.profiles:
@@ -306,7 +310,11 @@ class DotenvDelivery:
         request, found, declared = self._request, {}, set(resolver.list_entries(resolver.manifest.declarations))
         for line in lines:
             name = line.name
-            refs = [Ref(service, entry) for service in resolver.manifest.services for entry in (entry_name(name), name)]
+            refs = [
+                Ref(service, entry)
+                for service in resolver.manifest.services
+                for entry in (variable_to_entry_name(name), name)
+            ]
             refs = [ref for ref in refs if ref not in declared]
             is_set_by_caller = (
                 request.callers_first and read_caller_value(layout, name, request.environment) is not None
@@ -329,16 +337,16 @@ class DotenvDelivery:
             is_wanted = not is_set_by_caller and (
                 resolver is self._resolver or line.form != "reference" or _needs_plain(layout)
             )
-            if is_wanted and self.routing.allows_plain(layout, name, value, is_stored=True):
+            if is_wanted and self.router.can_set_directly(layout, name, value, is_stored=True):
                 plain[name] = value
         self._other_secrets += found.items()
         return found
 
     def _read_comments(self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile) -> Flow[dict[str, str]]:
         """The values without a reference of a file such as ``.env.test``, if the command runs in its mode."""
-        lines = [line for line in file.lines.values() if line.is_moved and line.form != "reference"]
+        lines = [line for line in file.lines.values() if line.refers_to_store and line.form != "reference"]
         lines = [line for line in lines if not line.is_shadowed]
-        if not lines or not self.routing.is_loaded(layout, file):
+        if not lines or not self.router.is_loaded(layout, file):
             return {}
         unset = [line for line in lines if not self._is_set_by_caller(resolver, line.name)]
         self.modes.update([file.mode] if unset and file.mode else ())
@@ -348,15 +356,15 @@ class DotenvDelivery:
         self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile, lines: Sequence[DotenvLine]
     ) -> Flow[dict[str, str]]:
         """The stored values that these lines stand for, as far as the program may see them."""
-        self.known.update(line.name for line in lines)
+        self.declared_elsewhere.update(line.name for line in lines)
         lines = [line for line in lines if self._request.may_deliver(line.name)]
         if not lines:
             return {}
         is_same = file.mode is None and layout.table.directory == resolver.project.directory
-        source = resolver if is_same else resolver.open_other(layout.table.directory, file.mode)
+        source = resolver if is_same else resolver.open_directory(layout.table.directory, file.mode)
         try:
             if source.manifest.needs_reason and source.operations.caller.reason is None:
-                if self.routing.is_loaded(layout, file):
+                if self.router.is_loaded(layout, file):
                     self._request.warn(
                         f"skipped the secrets in {_format_path(file)}; add `--profile {file.mode} --reason TEXT` "
                         "to load them"
@@ -369,9 +377,11 @@ class DotenvDelivery:
                         f"{_format_path(file)} refers to {line.name}, which is not declared in the manifest"
                     )
             lines = [
-                each for each in lines if each.name in declared and declared[each.name].reaches(self._request.level)
+                each
+                for each in lines
+                if each.name in declared and declared[each.name].allows_delivery(self._request.level)
             ]
-            is_needed = file.mode in (None, *resolver.manifest.profiles) or self.routing.is_loaded(layout, file)
+            is_needed = file.mode in (None, *resolver.manifest.profiles) or self.router.is_loaded(layout, file)
             skipped = None if is_needed else list[str]()
             found = yield from self._resolve(source, [line.name for line in lines if not line.is_shadowed], skipped)
             for line in lines:
@@ -394,7 +404,7 @@ class DotenvDelivery:
     ) -> Flow[dict[str, str]]:
         skipped = self.protected if self._request.is_hook else skipped
         operations = resolver.operations if skipped is None else resolver.operations.locked()
-        entry = name_shadowed_entry(resolver.manifest.declarations[name].entry)
+        entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
         try:
             value = yield from _read_first(
                 operations, [Ref(each, entry) for each in resolver.manifest.services_of(name)]
@@ -423,7 +433,7 @@ class DotenvDelivery:
         if skipped is not None:
             skipped += [name for name, each in outcomes.items() if each.is_protected]
             outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
-            if resolver.operations.name == FORWARDED:  # `fw project ssh` has named what it holds back
+            if resolver.operations.name == FORWARDED_STORE:  # `fw project ssh` has named what it holds back
                 outcomes = {name: each for name, each in outcomes.items() if each.status is not ValueStatus.FAILED}
         in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
         try:
@@ -451,7 +461,7 @@ class DotenvDelivery:
             return  # `run` sets it
         # Where only the plain variable can deliver the value, the routing has said why it is withheld, if it is.
         is_routed = layout.find_primary_file(name) is file and not (is_changed or line.is_shadowed)
-        needs_plain = is_routed and find_obstacle(loaders, value or "", has_plain=False) is not None
+        needs_plain = is_routed and find_reference_obstacle(loaders, value or "", has_plain=False) is not None
         has_plain = is_set_by_caller or name in plain or needs_plain
         need_preload = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
         unsupported = next((each for each in need_preload if not each.preloadable), None)
@@ -509,12 +519,12 @@ class DotenvDelivery:
     def _deliver_member(self, member: Resolver) -> Flow[dict[str, str]]:
         """Deliver to one app, and return the values that need a plain variable."""
         request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
-        self._resolver.dotenv.watched += [*member.project.present, *layout.watched]
-        self.known.update(layout.table.variables)
+        self._resolver.dotenv.watched += [*member.project.existing_paths, *layout.watched]
+        self.declared_elsewhere.update(layout.table.variables)
         names = [
             name
             for name in layout.table.variables
-            if request.may_deliver(name) and declared[name].reaches(request.level)
+            if request.may_deliver(name) and declared[name].allows_delivery(request.level)
         ]
         values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
         self._other_secrets += values.items()
@@ -526,7 +536,7 @@ class DotenvDelivery:
             if self._is_set_by_caller(member, name):
                 continue
             if name in request.requested or (
-                is_needed and self.routing.allows_plain(layout, name, value, is_stored=True)
+                is_needed and self.router.can_set_directly(layout, name, value, is_stored=True)
             ):
                 plain[name] = value
         yield from self._deliver_folder(member, layout, values, plain)
@@ -551,11 +561,11 @@ def _needs_plain(layout: DotenvLayout) -> bool:
 
 
 def _is_moved(line: DotenvLine | None) -> bool:
-    return line is not None and line.is_moved
+    return line is not None and line.refers_to_store
 
 
 def _is_value(line: DotenvLine | None) -> bool:
-    return line is not None and not line.is_moved and bool(line.text.strip("'\""))
+    return line is not None and not line.refers_to_store and bool(line.text.strip("'\""))
 
 
 def _format_path(file: DotenvFile) -> str:

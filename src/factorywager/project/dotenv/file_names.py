@@ -47,14 +47,14 @@ def is_example(file: str) -> bool:
     return not _EXAMPLE_WORDS.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 
-def is_copy(file: str) -> bool:
+def is_backup_copy(file: str) -> bool:
     """Whether a file's name marks it as an old copy of another one, which no program reads."""
     return file not in _USUAL_NAMES and re.fullmatch(_COPY_PATTERN, file) is not None
 
 
 def parse_profile(file: str) -> str | None:
     """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
-    found = None if file in _USUAL_NAMES or is_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
+    found = None if file in _USUAL_NAMES or is_backup_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
     return found and found[1]
 
 

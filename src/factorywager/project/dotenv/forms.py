@@ -38,11 +38,11 @@ def choose_form(
     """
     if not (loaders := layout.loaders):
         return FormChoice("comment")
-    other_files = [each for each in layout.find_other_files(name, file) if not layout.is_hidden(each)]
+    other_files = [each for each in layout.find_other_files(name, file) if not layout.may_override(each)]
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
     is_restricted = file.mode is not None or skips or is_shared  # only some programs may get it
-    obstacle = find_obstacle(loaders, value, has_plain=not (other_files or is_filtered or is_restricted))
+    obstacle = find_reference_obstacle(loaders, value, has_plain=not (other_files or is_filtered or is_restricted))
     # A file that this one overrides anyway does not mind the plain variable, unless its loader expands that again.
     is_safe = "$" not in value or not any(each.reexpands for each in loaders)
     conflicting = [each for each in other_files if not (file.mode or (is_safe and file.overrides(each)))]
@@ -57,7 +57,9 @@ def choose_form(
         return FormChoice("value", f"{reasons[0]}, and {obstacle}")
     overriding = next((each for each in loaders if each.overrides), None)
     is_harmless = not find_literal_readers(loaders)  # without `run`, those would take a reference for the secret
-    has_default = bool(layout.find_default_setters(name)) and find_obstacle(loaders, value, has_plain=False) is None
+    has_default = (
+        bool(layout.find_default_setters(name)) and find_reference_obstacle(loaders, value, has_plain=False) is None
+    )
     if obstacle is None and (
         reasons or other_files or has_default or is_restricted or (is_harmless and (is_wanted or overriding))
     ):
@@ -72,7 +74,7 @@ def choose_form(
     )
 
 
-def find_obstacle(loaders: Sequence[DotenvLoader], value: str, *, has_plain: bool) -> str | None:
+def find_reference_obstacle(loaders: Sequence[DotenvLoader], value: str, *, has_plain: bool) -> str | None:
     """Why a reference cannot deliver a value, as a clause; ``None`` if it can.
 
     Args:

@@ -16,19 +16,20 @@ if TYPE_CHECKING:
 
 def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     """A warning with advice, for a variable that has a stored value; ``None`` if no line hides it.  Reads no store."""
-    if not resolver.manifest.dotenvs or (layout := resolver.dotenv.by_name.get(variable)) is None:
+    if not resolver.manifest.dotenvs or (layout := resolver.dotenv.layout_by_variable.get(variable)) is None:
         return None
     consequence = "so `fw run` does not pass the stored value"
-    if (disabled := resolver.dotenv.find_disabled(variable)) is not None:
+    if (disabled := resolver.dotenv.find_disabling_file(variable)) is not None:
         return (
-            f"{variable} is commented out in {disabled.format_place(variable)}, {consequence}; "
+            f"{variable} is commented out in {disabled.format_location(variable)}, {consequence}; "
             "remove one # to use it again"
         )
     file, primary = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
     if file is None and primary is not None:
         overriding = (each for each in layout.find_other_files(variable, primary) if each.overrides(primary))
         file = next(
-            (each for each in overriding if not each.lines[variable].is_moved and not layout.is_hidden(each)), None
+            (each for each in overriding if not each.lines[variable].refers_to_store and not layout.may_override(each)),
+            None,
         )
     if file is None:
         return None
@@ -38,7 +39,7 @@ def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
     if file is primary and not can_link and any(each.ignores_environment for each in layout.loaders):
         fix += f" and run `fw setup {variable}`"
     state = "set" if line.text.strip("'\"") else "empty"
-    return f"{variable} is {state} in {file.format_place(variable)}, {consequence}; {fix} to use it"
+    return f"{variable} is {state} in {file.format_location(variable)}, {consequence}; {fix} to use it"
 
 
 def find_hiding_lines(resolver: Resolver, names: Iterable[str]) -> Flow[list[str]]:

@@ -15,7 +15,7 @@ from ...system.files.descriptor import is_link
 from ...system.files.reading import decode_file_text, read_regular_file
 from ..location import is_within
 from ..manifest.compiled import DEFAULT_PROFILE
-from .file_names import LOCAL_SUFFIX, is_copy, is_dotenv_name, is_example, parse_mode
+from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
 from .loaders import LOADERS, DotenvLoader
 
@@ -40,7 +40,7 @@ _TEST_CONFIG_PREFIXES: Final = (
 )  # fmt: skip
 
 
-def is_searched(folder: str) -> bool:
+def should_search_folder(folder: str) -> bool:
     """Whether a folder of this name may have the project's own files, unlike dependencies and build output."""
     return folder in _SEARCHED_HIDDEN if folder.startswith(".") else folder not in _NOT_SEARCHED
 
@@ -75,7 +75,7 @@ class DotenvFile(NamedTuple):
         """The variables that have no line but one that the user has commented out; see `list_disabled`."""
         return {name: at for name, at in list_disabled(self.text).items() if name not in self.lines}
 
-    def format_place(self, name: str) -> str:
+    def format_location(self, name: str) -> str:
         """Where a variable's line or disabled line is: ``.env:3``."""
         offset = self.lines[name].span[0] if name in self.lines else self.disabled[name]
         return f"{os.path.relpath(self.path)}:{len((self.text[:offset] + '.').splitlines())}"
@@ -94,7 +94,7 @@ class DotenvLayout:
     """The dotenv files around one ``[dotenv]`` table.  Each is read once, when it is first needed.
 
     Args:
-        top: the root of the repository or project; no folder above it is searched.
+        search_root: the root of the repository or project; no folder above it is searched.
         folders: further folders whose files count, such as the current one and those of members.
         contents: the bytes that files are about to get, by real path.
     """
@@ -103,7 +103,7 @@ class DotenvLayout:
         self, table: DotenvTable, top: str, folders: Iterable[str] = (), contents: Mapping[str, bytes] | None = None
     ) -> None:
         self.table = table
-        self.top = top
+        self.search_root = top
         self.loaders: Sequence[DotenvLoader] = [LOADERS[name] for name in table.loaders if name in LOADERS]
         self._folders = [folder for folder in folders if is_within(folder, table.directory)]
         self._contents = contents or {}
@@ -114,20 +114,20 @@ class DotenvLayout:
     @cached_property
     def imported(self) -> Sequence[DotenvFile]:
         """The table's files that exist, the strongest first."""
-        files = filter(None, map(self.read_file, map(self.locate, self.table.files)))
+        files = filter(None, map(self.read_file, map(self.resolve_path, self.table.files)))
         return sorted(files, key=lambda file: not file.is_local)
 
     @cached_property
     def files(self) -> Sequence[DotenvFile]:
         """The imported files, then all others that a loader may read."""
         seen = {file.real_path: file for file in self.imported}
-        imported_paths, listed = {file.path for file in self.imported}, {*map(self.locate, self.table.others)}
+        imported_paths, listed = {file.path for file in self.imported}, {*map(self.resolve_path, self.table.others)}
         for path in self._nearby:
             name = os.path.basename(path)
             if (
                 not is_dotenv_name(name)
                 or path in imported_paths
-                or is_copy(name)
+                or is_backup_copy(name)
                 or (is_example(name) and path not in listed)
             ):
                 continue
@@ -138,20 +138,20 @@ class DotenvLayout:
     @cached_property
     def examples(self) -> Sequence[DotenvFile]:
         """The example files beside the imported ones, such as ``.env.example``."""
-        imported_paths = [self.locate(file) for file in self.table.files]
+        imported_paths = [self.resolve_path(file) for file in self.table.files]
         folders = dict.fromkeys(map(os.path.dirname, imported_paths))
         paths = [path for folder in folders for path in _list_folder(folder)[0] if path not in imported_paths]
         paths = [path for path in paths if is_dotenv_name(os.path.basename(path)) and is_example(path)]
         return list(filter(None, map(self.read_file, paths)))
 
     @cached_property
-    def is_adopted(self) -> bool:
+    def is_set_up(self) -> bool:
         """Whether this checkout was imported or set up, unlike that of a CI job."""
         from ..folder_services import find_folder_service
         from .header import HEADER
 
         is_marked = any(
-            HEADER[0] in file.text or any(line.is_moved for line in file.lines.values()) or file.disabled
+            HEADER[0] in file.text or any(line.refers_to_store for line in file.lines.values()) or file.disabled
             for file in self.imported
             if not self._is_fresh_copy(file)
         )
@@ -161,9 +161,9 @@ class DotenvLayout:
     def has_own_file(self) -> bool:
         """Whether the user has a dotenv file of their own, and not just a committed one or a copy of the example."""
         base = [file for file in self.imported if file.mode is None]
-        if base and self.is_adopted:
+        if base and self.is_set_up:
             return True
-        listed = {*map(self.locate, self.table.files)}
+        listed = {*map(self.resolve_path, self.table.files)}
         candidates = [file for file in base if file.path + LOCAL_SUFFIX not in listed]
         candidates += [file for file in self.files if file.mode is None and file.is_local]
         return not all(map(self._is_fresh_copy, candidates))
@@ -171,7 +171,7 @@ class DotenvLayout:
     @property
     def watched(self) -> list[str]:
         """The files whose change or arrival may change what a program gets."""
-        imported_paths = [*map(self.locate, self.table.files)]
+        imported_paths = [*map(self.resolve_path, self.table.files)]
         siblings = [
             path + suffix for path in imported_paths if path.endswith(".env") for suffix in (LOCAL_SUFFIX, ".test")
         ]
@@ -186,15 +186,15 @@ class DotenvLayout:
         """Return the layout in which the mode files of these profiles always count, and override the others."""
         if not (modes := [each for each in reversed(profiles) if each != DEFAULT_PROFILE]):
             return self
-        folders = {os.path.dirname(self.locate(file)) for file in self.table.files}
+        folders = {os.path.dirname(self.resolve_path(file)) for file in self.table.files}
         mode_files = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
         mode_files.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
-        layout = DotenvLayout(self.table, self.top)
+        layout = DotenvLayout(self.table, self.search_root)
         layout.files, layout._nearby, layout._sources = self.files, self._nearby, self._sources
         layout.imported = [*(file._replace(mode=None) for file in mode_files), *self.imported]
         return layout
 
-    def locate(self, relative: str) -> str:
+    def resolve_path(self, relative: str) -> str:
         """Return the absolute path for a relative one from the table."""
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
@@ -237,9 +237,9 @@ class DotenvLayout:
             path for path in paths if may_set_defaults(path) and has_default(path, directory, self._sources[path], name)
         ]
 
-    def is_hidden(self, file: DotenvFile) -> bool:
+    def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""
-        return file.path in map(self.locate, self.table.hides)
+        return file.path in map(self.resolve_path, self.table.hides)
 
     def read_file(self, path: str) -> DotenvFile | None:
         """One file; ``None`` if it is missing or unreadable, or a pipe that another program serves.
@@ -273,9 +273,11 @@ class DotenvLayout:
 
     @cached_property
     def _configuration(self) -> list[str]:
-        listed = [path for path in map(self.locate, self.table.others) if not is_dotenv_name(os.path.basename(path))]
+        listed = [
+            path for path in map(self.resolve_path, self.table.others) if not is_dotenv_name(os.path.basename(path))
+        ]
         nearby = [path for path in self._nearby if os.path.basename(path).startswith(_TEST_CONFIG_PREFIXES)]
-        return [path for path in [*listed, *nearby[:_MAX_SOURCE_FILES]] if is_within(path, self.top)]
+        return [path for path in [*listed, *nearby[:_MAX_SOURCE_FILES]] if is_within(path, self.search_root)]
 
     @cached_property
     def _tests(self) -> list[str]:
@@ -295,7 +297,7 @@ class DotenvLayout:
         moved = {name: file for file in files for name, line in file.lines.items() if line.form != "value"}
         chosen = [file for profile in self.profiles for file in reversed(self.imported) if file.mode == profile]
         last = {name: file for file in chosen for name in self.table.variables if name in file.lines}
-        edited = {name: file for name, file in last.items() if not file.lines[name].is_moved and self.is_adopted}
+        edited = {name: file for name, file in last.items() if not file.lines[name].refers_to_store and self.is_set_up}
         return {name: file for file in files for name in file.lines} | moved | edited
 
     @cached_property
@@ -317,27 +319,27 @@ class DotenvLayout:
         files, subfolders = _list_folder(directory)
         yield from files
         above = []
-        while directory != self.top and is_within(directory, self.top):
+        while directory != self.search_root and is_within(directory, self.search_root):
             directory = os.path.dirname(directory)
             above.append(directory)
         for folder in dict.fromkeys([*subfolders[:_MAX_FOLDERS], *self._folders, *above]):
             if folder != self.table.directory:
                 yield from _list_folder(folder)[0]
-        yield from map(self.locate, self.table.others)
+        yield from map(self.resolve_path, self.table.others)
 
 
 def _list_folder(folder: str) -> tuple[list[str], list[str]]:
     """The dotenv files, configuration and tests in a folder, and the folders in it that may have more."""
-    files, folders, is_tests = [], [], _may_matter(os.path.basename(folder).lower())
+    files, folders, is_tests = [], [], _is_env_or_test_name(os.path.basename(folder).lower())
     with suppress(OSError), os.scandir(folder) as entries:
         for entry in islice(entries, _MAX_ENTRIES):
             if entry.is_dir(follow_symlinks=False):
-                if is_searched(entry.name) and not is_link(entry):
+                if should_search_folder(entry.name) and not is_link(entry):
                     folders.append(entry.path)
-            elif is_tests or entry.name.startswith(_TEST_CONFIG_PREFIXES) or _may_matter(entry.name.lower()):
+            elif is_tests or entry.name.startswith(_TEST_CONFIG_PREFIXES) or _is_env_or_test_name(entry.name.lower()):
                 files.append(entry.path)
     return sorted(files), sorted(folders)
 
 
-def _may_matter(name: str) -> bool:
+def _is_env_or_test_name(name: str) -> bool:
     return "env" in name or ".vars" in name or "test" in name or "spec" in name

@@ -52,18 +52,18 @@ class DotenvLine(NamedTuple):
         return f"DotenvLine({self.name!r}, {self.form!r})"
 
     @property
-    def is_address(self) -> bool:
+    def is_uncommented_uri(self) -> bool:
         """Whether it is a comment whose ``#`` was removed, so that a loader takes ``fw://…`` for the value."""
         return self.form == "value" and self.text.lstrip("'\"").startswith("fw://")
 
     @property
-    def is_moved(self) -> bool:
+    def refers_to_store(self) -> bool:
         """Whether it stands for a stored value."""
-        return self.form != "value" or self.is_address
+        return self.form != "value" or self.is_uncommented_uri
 
     @property
     def is_shadowed(self) -> bool:
-        """Whether it stands for the value that the file's ``.local`` twin overrides; see `name_shadowed_entry`."""
+        """Whether it stands for the value that the file's ``.local`` twin overrides; see `get_shadowed_entry_name`."""
         if self.form == "reference":
             return self.text[:-9].endswith(self.name.upper() + _SHADOWED)
         return self.form == "comment" and self.text.endswith(_SHADOWED_ENTRY)
@@ -123,7 +123,7 @@ def is_turbo_reference(variable: str) -> bool:
     return variable.startswith(_TURBO_PREFIX)
 
 
-def name_shadowed_entry(entry: str) -> str:
+def get_shadowed_entry_name(entry: str) -> str:
     """The entry for the value in ``.env`` if ``.env.local`` has another one, which gets the usual entry."""
     return entry + _SHADOWED_ENTRY
 

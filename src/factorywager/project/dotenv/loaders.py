@@ -97,10 +97,10 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
 
 # Text that a loader alters in the value of a reference, however it is escaped.  dotenv-expand and dotenvx pass the
 # value to JavaScript's String.replace, which has patterns of its own.  Ruby's dotenv would run $(...) as a command.
-_JAVASCRIPT: Final = ("$&", "$`", "$'", "$(", "\\$")
-_ALTERED: Final[Mapping[str, tuple[str, ...]]] = {
-    "expand": _JAVASCRIPT,
-    "dotenvx": _JAVASCRIPT,
+_ALTERED_BY_JAVASCRIPT: Final = ("$&", "$`", "$'", "$(", "\\$")
+_ALTERED_BY_SYNTAX: Final[Mapping[str, tuple[str, ...]]] = {
+    "expand": _ALTERED_BY_JAVASCRIPT,
+    "dotenvx": _ALTERED_BY_JAVASCRIPT,
     "dotenv-cli": ("$",),  # expands once or twice, depending on its version
     "make": ("$",),
     "ruby": ("$(",),
@@ -118,7 +118,7 @@ def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | Non
 
 
 def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:
-    if any(text in value for text in _ALTERED.get(loader.syntax, ())):
+    if any(text in value for text in _ALTERED_BY_SYNTAX.get(loader.syntax, ())):
         return None
     if loader.syntax == "gotenv" and "=" in value and ("\n" in value or "\r" in value):
         return None  # older versions of Viper read the rest as more assignments

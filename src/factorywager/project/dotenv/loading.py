@@ -13,7 +13,7 @@ from ...system.files.reading import read_regular_file
 from ..location import is_within
 from .delivery import DeliveryRequest, DotenvDelivery
 from .layout import MAX_DOTENV_BYTES
-from .values import needs_op
+from .values import has_1password_reference
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -49,18 +49,20 @@ def load_variables(
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
         for file in layout.select_modes(resolver.manifest.profiles).imported:
-            if file.mode is not None or not file.lines or not is_within(file.real_path, layout.top):
+            if file.mode is not None or not file.lines or not is_within(file.real_path, layout.search_root):
                 continue
             known = {**outer, **values, **variables}
             for name, text in read_values(
                 read_regular_file(file.real_path, MAX_DOTENV_BYTES), os.path.relpath(file.path), known
             ).items():
                 is_skipped = any(
-                    delivery.routing.is_loaded(layout, each) for each in layout.find_other_files(name, file)
+                    delivery.router.is_loaded(layout, each) for each in layout.find_other_files(name, file)
                 )
                 if not is_skipped and (override or name not in environment or name in delivery.unset):
                     is_secret = name in file.lines and file.lines[name].form == "reference"
                     # `compute_variables` has warned of the references that stay unresolved
-                    if is_secret or not (needs_op(text) or (name in values and text.startswith("fw://"))):
+                    if is_secret or not (
+                        has_1password_reference(text) or (name in values and text.startswith("fw://"))
+                    ):
                         variables.setdefault(name, values.get(name, text) if is_secret else text)
     return variables

@@ -16,7 +16,7 @@ FOREMAN_PRELOAD: Final = f"{os.path.dirname(PRELOAD)}/preload_foreman.rb"
 def add_preloads(loaders: Iterable[DotenvLoader], environment: Mapping[str, str]) -> dict[str, str]:
     """The variables that make those of these loaders that have a preload expand references."""
     names = {each.name for each in loaders if each.preloadable}
-    variables = {"NODE_OPTIONS": add_preload(environment)} if names - {"foreman"} else {}
+    variables = {"NODE_OPTIONS": build_node_options(environment)} if names - {"foreman"} else {}
     if "foreman" in names:
         folder, script = os.path.split(FOREMAN_PRELOAD)
         if " " in folder:  # RUBYOPT has no quotes
@@ -26,7 +26,7 @@ def add_preloads(loaders: Iterable[DotenvLoader], environment: Mapping[str, str]
     return variables
 
 
-def add_preload(environment: Mapping[str, str]) -> str:
+def build_node_options(environment: Mapping[str, str]) -> str:
     """``NODE_OPTIONS`` with the preload first, so that it runs before ``--require dotenv/config``."""
     option = f'--require "{PRELOAD}"' if " " in PRELOAD else f"--require {PRELOAD}"
     return _prepend(option, environment.get("NODE_OPTIONS", ""), " ")

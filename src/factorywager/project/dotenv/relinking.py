@@ -14,7 +14,7 @@ from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...model.home import state_directory
 from ...system.files.lock import acquire
-from ...system.files.private import make_directory
+from ...system.files.private import make_private_directory
 from ...system.files.reading import read_regular_file
 from ...system.git import read_committed_file
 from ..location import is_within
@@ -37,13 +37,13 @@ def relink_comments(layout: DotenvLayout, file: DotenvFile, names: Collection[st
     """
     deadline, state = Deadline(_TIMEOUT), state_directory()
     with suppress(FactoryWagerError, OSError, UnicodeError):
-        if state is None or not is_within(file.real_path, layout.top) or not os.access(file.real_path, os.W_OK):
+        if state is None or not is_within(file.real_path, layout.search_root) or not os.access(file.real_path, os.W_OK):
             return False
         if (yield from read_committed_file(file.real_path, deadline)) is not None:
             return False
-        make_directory(state)
+        make_private_directory(state)
         # Commands that start together must end up with the same reference.
-        lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy="busy", hint="try again")
+        lock = yield from acquire(os.path.join(state, "dotenv.lock"), deadline, busy_message="busy", hint="try again")
         with closing(lock):
             before = read_regular_file(file.real_path, MAX_DOTENV_BYTES)
             after = _replace_comments(before.decode(), names, turbo=TURBO in layout.table.loaders).encode()

@@ -31,8 +31,8 @@ class DotenvSources:
 
     Attributes:
         layouts: one for each table, from the repository's root down.
-        by_name: the layout that governs each variable.  Values that are delivered as files have none.
-        parts: the variables from which each stored template was built.
+        layout_by_variable: the layout that governs each variable.  Values that are delivered as files have none.
+        template_inputs: the variables from which each stored template was built.
         watched: the files of the apps below that a delivery was made from.
     """
 
@@ -49,8 +49,8 @@ class DotenvSources:
         for layout in self.layouts:
             layout.profiles = self._profiles
         self.watched: list[str] = []
-        self.parts: dict[str, list[str]] = {}
-        self.by_name = {
+        self.template_inputs: dict[str, list[str]] = {}
+        self.layout_by_variable = {
             name: layout
             for layout in self.layouts
             for name in layout.table.variables
@@ -66,7 +66,7 @@ class DotenvSources:
 
     def read_caller_value(self, name: str) -> str | None:
         """The caller's value, if it wins over the stored one."""
-        layout = self.by_name.get(name)
+        layout = self.layout_by_variable.get(name)
         if layout is None or name not in self._environment:
             return None
         line = layout.find_line(name)
@@ -78,11 +78,11 @@ class DotenvSources:
         """The caller's variables that count; a shell may still have values that an earlier `export` gave it."""
         if callers_first:
             return environment
-        return {name: value for name, value in environment.items() if name not in self.by_name}
+        return {name: value for name, value in environment.items() if name not in self.layout_by_variable}
 
     def is_from_file(self, outcome: ValueOutcome) -> bool:
         """Whether a value is the one on the variable's line."""
-        layout = self.by_name.get(outcome.name)
+        layout = self.layout_by_variable.get(outcome.name)
         primary = None if layout is None else layout.find_primary_file(outcome.name)
         return primary is not None and outcome.source == primary.path
 
@@ -93,16 +93,16 @@ class DotenvSources:
 
     def find_overriding_file(self, name: str) -> DotenvFile | None:
         """The file whose line a program gets in place of the stored value, even if that line is empty."""
-        layout = self.by_name.get(name)
+        layout = self.layout_by_variable.get(name)
         primary = None if layout is None else layout.find_primary_file(name)
         if layout is None or primary is None or not overrides_stored_value(layout, primary.lines[name]):
             return None
-        is_moved = any(name in file.lines and file.lines[name].is_moved for file in self._list_active(layout))
+        is_moved = any(name in file.lines and file.lines[name].refers_to_store for file in self._list_active(layout))
         return None if is_moved and primary.mode is None else primary  # the user chose the profile of that file
 
-    def find_disabled(self, name: str) -> DotenvFile | None:
+    def find_disabling_file(self, name: str) -> DotenvFile | None:
         """The file in which the user has switched a secret off, by commenting its line out."""
-        files = self._list_active(self.by_name[name]) if name in self.by_name else []
+        files = self._list_active(self.layout_by_variable[name]) if name in self.layout_by_variable else []
         lacking = [file for file in files if name not in file.lines and name in file.text]
         disabled_in = next((file for file in lacking if name in file.disabled), None)
         if disabled_in is None or disabled_in.mode is not None:
@@ -115,30 +115,30 @@ class DotenvSources:
             line
             for file in layout.imported
             for name, line in file.lines.items()
-            if name not in self._declarations and line.is_moved and not line.is_shadowed
+            if name not in self._declarations and line.refers_to_store and not line.is_shadowed
             if layout.find_primary_file(name) is file
         ]
 
     def explain_absence(self, name: str) -> str | None:
         """Why a program can do without a variable that has no value, as a clause; ``None`` if it is required."""
-        if (layout := self.by_name.get(name)) is None:
+        if (layout := self.layout_by_variable.get(name)) is None:
             return None
-        if (disabled_in := self.find_disabled(name)) is not None:
-            return f"it is commented out in {disabled_in.format_place(name)}"
+        if (disabled_in := self.find_disabling_file(name)) is not None:
+            return f"it is commented out in {disabled_in.format_location(name)}"
         overriding = self.find_overriding_file(name)
         files = [overriding] if overriding else [file for file in self._list_active(layout) if name in file.lines]
-        if any(file.lines[name].is_moved or file.lines[name].text.strip("'\"") for file in files):
+        if any(file.lines[name].refers_to_store or file.lines[name].text.strip("'\"") for file in files):
             return None
         if overriding is None and (self._manifest.origin(name, "required") or not layout.has_own_file):
             return None
-        return f"it is empty in {files[0].format_place(name)}" if files else "your dotenv file does not use it"
+        return f"it is empty in {files[0].format_location(name)}" if files else "your dotenv file does not use it"
 
     def resolve_from_files(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
         """The outcomes of the variables that a file decides on, so that no source is asked; `complete` reads them."""
         decided = [
             each
             for each in declarations
-            if self.find_overriding_file(each.variable) or self.find_disabled(each.variable)
+            if self.find_overriding_file(each.variable) or self.find_disabling_file(each.variable)
         ]
         unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
         return unset | self.resolve_from_caller(decided)
@@ -151,10 +151,10 @@ class DotenvSources:
 
     def find_fallback(self, name: str, is_loaded: Callable[[DotenvLayout, DotenvFile], bool]) -> DotenvFile | None:
         """The file in which a loader finds a variable that has no stored value."""
-        if (layout := self.by_name.get(name)) is None:
+        if (layout := self.layout_by_variable.get(name)) is None:
             return None
         primary = layout.find_primary_file(name)
-        if primary is not None and not primary.lines[name].is_moved and primary.lines[name].text.strip("'\""):
+        if primary is not None and not primary.lines[name].refers_to_store and primary.lines[name].text.strip("'\""):
             return primary
         return next((file for file in layout.find_other_files(name, primary) if is_loaded(layout, file)), None)
 
@@ -162,7 +162,7 @@ class DotenvSources:
         """The outcome with a dotenv file as its source, if `run` leaves the variable to that file."""
         name = outcome.name
         file = self.find_fallback(name, lambda _, each: each.mode in self._profiles)
-        if file is None or outcome.status not in _MISSING or file.lines[name].is_moved:
+        if file is None or outcome.status not in _MISSING or file.lines[name].refers_to_store:
             return outcome
         value = Secret(os.fsencode(file.lines[name].text))
         return ValueOutcome(outcome.declaration, ValueStatus.RESOLVED, value, file.path, outcome.tried)
@@ -177,7 +177,7 @@ class DotenvSources:
 
     def is_stale(self, name: str) -> bool:
         """Whether the caller's variable only has what a shell made of the file without its secrets."""
-        layout = self.by_name.get(name)
+        layout = self.layout_by_variable.get(name)
         if layout is None or name not in self._environment or is_reference(self._environment[name]):
             return False
         return read_caller_value(layout, name, self._environment) is None
@@ -216,7 +216,8 @@ class DotenvSources:
             environment = self.select_caller_variables(self._environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
             completed = {
-                name: self._find_locked(name, known) or self._complete(known[name], expanders[self.by_name[name]])
+                name: self._find_locked(name, known)
+                or self._complete(known[name], expanders[self.layout_by_variable[name]])
                 for name in incomplete
             }
             wipe_outcomes({name: outcomes[name] for name in completed})
@@ -228,11 +229,11 @@ class DotenvSources:
         return [file for file in layout.imported if file.mode is None or file.mode in self._profiles]
 
     def _needs_completion(self, name: str, outcome: ValueOutcome) -> bool:
-        if name not in self.by_name:
+        if name not in self.layout_by_variable:
             return False
         if outcome.status not in _MISSING:
             return _is_template(outcome)
-        line = self.by_name[name].find_line(name)
+        line = self.layout_by_variable[name].find_line(name)
         return line is not None and line.form == "value"
 
     def _list_parts(self, names: Iterable[str], known: Mapping[str, ValueOutcome]) -> list[str]:
@@ -241,9 +242,9 @@ class DotenvSources:
         for name in names:
             value = known[name].value
             parts = list_used_variables(value.reveal()) if value is not None and _is_template(known[name]) else []
-            mentioned.setdefault(self.by_name[name], []).extend([name, *parts])
+            mentioned.setdefault(self.layout_by_variable[name], []).extend([name, *parts])
         found = {name for layout, each in mentioned.items() for name in collect_dependencies(layout, each)}
-        return [name for name in self.by_name if name in found and self._declarations[name].compose is None]
+        return [name for name in self.layout_by_variable if name in found and self._declarations[name].compose is None]
 
     def _find_locked(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
         """The failure of a value that is built from a locked secret, which must not count as unset."""
@@ -274,18 +275,18 @@ class DotenvSources:
         name = outcome.name
         if outcome.value is not None:
             template = outcome.value.reveal()
-            self.parts[name] = list_used_variables(template)
+            self.template_inputs[name] = list_used_variables(template)
             text = expander.expand(name, template)
             if text is None:
                 problem = "it depends on a variable that is not set in the environment or the dotenv file"
                 return outcome._replace(status=ValueStatus.INVALID, value=None, problem=problem)
             return outcome._replace(value=Secret(os.fsencode(text)))
-        primary, text = self.by_name[name].find_primary_file(name), expander.read(name)
+        primary, text = self.layout_by_variable[name].find_primary_file(name), expander.read(name)
         written = "" if primary is None else primary.lines[name].text
         if text is None and written and (written[0] == "'" or not list_used_variables(written)):
             from .settings import expand_settings
 
-            text = expand_settings({name: self.by_name[name]}, {}, {}).get(name)
+            text = expand_settings({name: self.layout_by_variable[name]}, {}, {}).get(name)
         if primary is None or not text:
             return outcome
         return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=primary.path)

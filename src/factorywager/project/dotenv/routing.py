@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
 from .file_names import LOCAL_SUFFIX, parse_mode
-from .forms import choose_form, find_obstacle, is_store_first
+from .forms import choose_form, find_reference_obstacle, is_store_first
 from .loaders import UNKNOWN
-from .values import collect_dependencies, is_sample, list_used_variables, needs_op, unquote_template
+from .values import collect_dependencies, has_1password_reference, is_sample, list_used_variables, unquote_template
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -61,7 +61,7 @@ class VariableRouter:
 
         return is_loaded_in(file.path, layout.table.directory, self.modes)
 
-    def allows_plain(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
+    def can_set_directly(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
         """Return whether to set the variable directly, given that the caller has not set it.
 
         Args:
@@ -76,16 +76,17 @@ class VariableRouter:
         line = primary.lines[name]
         if self._is_replaced(layout, primary) or (line.form == "reference" and line.is_shadowed):
             return False
-        if line.form == "reference" and find_obstacle(layout.loaders, value, has_plain=False) is None:
+        if line.form == "reference" and find_reference_obstacle(layout.loaders, value, has_plain=False) is None:
             is_contested = self._list_other_files(layout, name, primary) or self._list_setters(layout, name)
             return not (is_contested or self._is_skipped(layout, primary))
-        if line.is_address:
+        if line.is_uncommented_uri:
             self._advise(
-                f"{primary.format_place(name)} sets {name} to the text fw://…, which a dotenv loader may take for the "
+                f"{primary.format_location(name)} sets {name} to the text fw://…, which a dotenv loader may take for "
+                f"the "
                 f"value; put the # back"
             )
         elif line.form == "value" and not is_stored:
-            return self._allows_copy(layout, primary, line, value)
+            return self._can_set_from_line(layout, primary, line, value)
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
                 f"{_format_path(primary)} has a placeholder value for {name}, so your dotenv loader would expand "
@@ -95,7 +96,8 @@ class VariableRouter:
             )
         elif line.form == "value" and line.text.strip("'\"") and self._is_development(layout):
             self._mention(
-                f"{name} has only a sample in {primary.format_place(name)}, so the command gets the stored value; use "
+                f"{name} has only a sample in {primary.format_location(name)}, so the command gets the stored value; "
+                f"use "
                 f"`fw run --except {name}` to keep the sample"
             )
         return self._allows_override(layout, name, primary)
@@ -113,9 +115,9 @@ class VariableRouter:
         competitors = [
             file
             for file in layout.find_other_files(name, primary)
-            if not (layout.is_hidden(file) or primary.overrides(file))
+            if not (layout.may_override(file) or primary.overrides(file))
         ]
-        return bool(competitors) and find_obstacle(layout.loaders, value, has_plain=False) is None
+        return bool(competitors) and find_reference_obstacle(layout.loaders, value, has_plain=False) is None
 
     def allows_setting(self, layout: DotenvLayout, name: str) -> bool:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
@@ -146,23 +148,24 @@ class VariableRouter:
             and not layout.find_default_setters(name)
         )
 
-    def check_files(self, layout: DotenvLayout) -> None:
+    def warn_if_files_missing(self, layout: DotenvLayout) -> None:
         """Say how to get the settings in a fresh clone or work tree, which has none of the imported files."""
         if layout.imported or not layout.table.files:
             return
-        from ...model.shell import format_copy
+        from ...model.shell import format_file_copy_command
         from ..requirement import find_in_main_work_tree
 
-        path = layout.locate(layout.table.files[0])
+        path = layout.resolve_path(layout.table.files[0])
         missing = f"{os.path.relpath(path)} not found, so the command gets your secrets but not your other settings"
         if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
             self._advise(
-                f"{missing}; run `{format_copy(other, os.path.relpath(path))}` to copy it from the main worktree"
+                f"{missing}; run `{format_file_copy_command(other, os.path.relpath(path))}` to copy it from the main "
+                f"worktree"
             )
         elif layout.examples:
             self._advise(f"{missing}; run `fw setup` to create it from {_format_path(layout.examples[0])}")
 
-    def check_unresolved(self, layout: DotenvLayout, plain: Collection[str]) -> None:
+    def warn_of_op_references(self, layout: DotenvLayout, plain: Collection[str]) -> None:
         """Warn of 1Password references that are still in the imported files, where a loader takes them for values.
 
         Args:
@@ -172,7 +175,7 @@ class VariableRouter:
             names = [
                 name
                 for name, line in file.lines.items()
-                if needs_op(line.text) and name not in plain and name not in self._environment
+                if has_1password_reference(line.text) and name not in plain and name not in self._environment
                 if (layout.find_primary_file(name) is file if file.mode is None else self.is_loaded(layout, file))
             ]
             if names:
@@ -184,7 +187,7 @@ class VariableRouter:
                         "or use `op run`"
                     )
 
-    def check_parts(self, layout: DotenvLayout, name: str, parts: Collection[str]) -> None:
+    def warn_of_ignored_inputs(self, layout: DotenvLayout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
         for part in collect_dependencies(layout, parts):
             if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
@@ -195,7 +198,7 @@ class VariableRouter:
         return [
             file
             for file in layout.find_other_files(name, primary)
-            if (layout.loaders and not layout.is_hidden(file)) or self.is_loaded(layout, file)
+            if (layout.loaders and not layout.may_override(file)) or self.is_loaded(layout, file)
         ]
 
     def _is_unused(self, layout: DotenvLayout, file: DotenvFile) -> bool:
@@ -237,14 +240,14 @@ class VariableRouter:
         winners = [
             file.path
             for file in competitors
-            if (primary and file.overrides(primary) and not layout.is_hidden(file)) or self.is_loaded(layout, file)
+            if (primary and file.overrides(primary) and not layout.may_override(file)) or self.is_loaded(layout, file)
         ]
         if primary is None:  # the line is gone from .env.local, and the committed .env has a default
-            base_paths = {layout.locate(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
+            base_paths = {layout.resolve_path(each).removesuffix(LOCAL_SUFFIX) for each in layout.table.files}
             base = [
                 file for file in competitors if file.path in base_paths and file.mode is None and file.lines[name].text
             ]
-            winners += [file.path for file in base if layout.is_adopted]
+            winners += [file.path for file in base if layout.is_set_up]
         if (setter := self._find_test_setter(layout, name)) and self._is_development(layout):
             winners.append(setter)
         if winners:
@@ -254,10 +257,14 @@ class VariableRouter:
             )
             return False
         paths = [*(file.path for file in competitors if layout.loaders), *self._list_setters(layout, name)]
-        if paths := [path for path in paths if path not in map(layout.locate, layout.table.hides)]:
+        if paths := [path for path in paths if path not in map(layout.resolve_path, layout.table.hides)]:
             text = f"{name} is also set in {os.path.relpath(paths[0])}, and this command gets the stored value"
-            if layout.loaders and layout.is_adopted and find_obstacle(layout.loaders, "", has_plain=False) is None:
-                fix = "fw import" if primary is not None and primary.lines[name].is_moved else "fw setup"
+            if (
+                layout.loaders
+                and layout.is_set_up
+                and find_reference_obstacle(layout.loaders, "", has_plain=False) is None
+            ):
+                fix = "fw import" if primary is not None and primary.lines[name].refers_to_store else "fw setup"
                 self._advise(f"{text}; run `{fix}` to let your dotenv loader decide")
             else:
                 self._mention(f"{text}; use `fw run --except {name}` for a command that needs the other one")
@@ -267,9 +274,9 @@ class VariableRouter:
         """Whether this is a developer's checkout.  A CI job has stored values in order to give them to its tests."""
         from ..requirement import find_in_main_work_tree
 
-        return layout.is_adopted or find_in_main_work_tree(layout.locate(".env")) is not None
+        return layout.is_set_up or find_in_main_work_tree(layout.resolve_path(".env")) is not None
 
-    def _allows_copy(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> bool:
+    def _can_set_from_line(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
         loaders, parts = layout.loaders, collect_dependencies(layout, [line.name])
         is_built = bool(list_used_variables(line.text)) and not line.text.startswith("'")

@@ -15,7 +15,7 @@ from ..location import is_within
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from .layout import MAX_DOTENV_BYTES
-from .values import DotenvExpander, collect_dependencies, needs_op
+from .values import DotenvExpander, collect_dependencies, has_1password_reference
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -32,7 +32,7 @@ def find_settings(layouts: Iterable[DotenvLayout], declared: Collection[str]) ->
         for name, line in file.lines.items()
         if line.form == "value" and name not in declared
         if layout.find_primary_file(name) is file
-        and is_within(file.real_path, layout.top)  # a link may lead to any file
+        and is_within(file.real_path, layout.search_root)  # a link may lead to any file
     }
 
 
@@ -50,11 +50,13 @@ def expand_settings(
     for name, layout in settings.items():
         file, value = layout.find_primary_file(name), expanders[layout].read(name)
         assert file is not None
-        if value is None and is_within(file.real_path, layout.top):
+        if value is None and is_within(file.real_path, layout.search_root):
             if file.path not in parsed:
                 parsed[file.path] = _parse(file, {**environment, **secrets})
             value = parsed[file.path].get(name)
-        if value is not None and not ("\0" in value or SCHEME in file.lines[name].text or needs_op(value)):
+        if value is not None and not (
+            "\0" in value or SCHEME in file.lines[name].text or has_1password_reference(value)
+        ):
             found[name] = value
     return found
 
@@ -74,7 +76,9 @@ def read_settings(
     settings = {name: resolver.dotenv.settings[name] for name in names}
     parts = {name: sorted(collect_dependencies(layout, [name]) & declared.keys()) for name, layout in settings.items()}
     readable = [
-        name for name in {each for names_used in parts.values() for each in names_used} if declared[name].reaches("get")
+        name
+        for name in {each for names_used in parts.values() for each in names_used}
+        if declared[name].allows_delivery("get")
     ]
     inputs = (
         (yield from resolver.resolve_for_program(readable, callers_first=callers_first, unlock=unlock))
@@ -99,7 +103,7 @@ def read_settings(
             outcome = outcome._replace(status=ValueStatus.FAILED, problem=problem, error=failed.error)
         elif missing := next((each for each in absent if resolver.manifest.requires(declared[each])), None):
             outcome = outcome._replace(problem=f"it depends on {missing}, which has no value here")
-        elif text is None and needs_op(primary.lines[name].text):
+        elif text is None and has_1password_reference(primary.lines[name].text):
             from ...model.op_references import describe_unresolved
 
             outcome = outcome._replace(problem=describe_unresolved([name], os.path.relpath(source)))

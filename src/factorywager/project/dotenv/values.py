@@ -34,7 +34,7 @@ def list_used_variables(text: str) -> list[str]:
     return re.findall(_PART, text) if "$" in text else []
 
 
-def needs_op(text: str) -> bool:
+def has_1password_reference(text: str) -> bool:
     """Whether a value has a 1Password reference, which only ``op`` can resolve."""
     if "op://" not in text:
         return False
@@ -125,8 +125,8 @@ class DotenvExpander:
 
     def _read_line(self, file: DotenvFile, line: DotenvLine) -> str:
         template = unquote_template(line.text)
-        is_outside = not is_within(file.real_path, self._layout.top)  # a link may lead to any file
-        if template is None or is_outside or line.is_address or needs_op(template):
+        is_outside = not is_within(file.real_path, self._layout.search_root)  # a link may lead to any file
+        if template is None or is_outside or line.is_uncommented_uri or has_1password_reference(template):
             raise _UncertainError
         return self._fill(template, line.name, file)
 
@@ -182,9 +182,9 @@ def _is_later(file: DotenvFile, part: str, name: str) -> bool:
 
 def overrides_stored_value(layout: DotenvLayout, line: DotenvLine) -> bool:
     """Whether a line's own value wins over the stored one.  An unedited sample does only after `import` or `setup`."""
-    if line.is_moved or needs_op(line.text):
+    if line.refers_to_store or has_1password_reference(line.text):
         return False
-    if layout.is_adopted or not is_sample(layout, line):
+    if layout.is_set_up or not is_sample(layout, line):
         return True
     examples = _list_example_values(layout, line.name)
     return bool(examples) and line.text.strip("'\"`") not in ("", *examples)

@@ -10,7 +10,7 @@ from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ...model.named_tuple import NamedTuple
-from ...model.ref import Ref, entry_name
+from ...model.ref import Ref, variable_to_entry_name
 
 if TYPE_CHECKING:
     from .requests import AllowedRequest
@@ -78,7 +78,7 @@ class DotenvTable(NamedTuple):
     variables: Sequence[str] = ()
 
 
-class BrokenGroup(NamedTuple):
+class ViolatedGroup(NamedTuple):
     """A ``[groups]`` constraint, such as ``exactly_one``, that is violated.
 
     Attributes:
@@ -117,7 +117,7 @@ class Declaration:
     def __init__(self, variable: str, table: Mapping[str, Any]) -> None:
         self.variable = variable
         self.table = table
-        self.entry = str(table.get("name") or entry_name(variable))
+        self.entry = str(table.get("name") or variable_to_entry_name(variable))
         self.file = self._describe_file(table["as"]) if table.get("as") is not None else None
 
     @property
@@ -145,7 +145,7 @@ class Declaration:
                 return str(item["name"])
         return None
 
-    def reaches(self, delivery: str) -> bool:
+    def allows_delivery(self, delivery: str) -> bool:
         """Whether its ``deliver`` setting allows this delivery level; ``shell`` is the most permissive."""
         return delivery in DELIVERIES[self.delivery]
 
@@ -268,7 +268,11 @@ class Manifest:
         entries = {each.entry for each in self.declarations.values()}
         found: dict[str, list[str]] = {}
         for variable, each in self.declarations.items():
-            if each.entry == entry_name(variable) and each.foreign_entry is None and variable not in entries:
+            if (
+                each.entry == variable_to_entry_name(variable)
+                and each.foreign_entry is None
+                and variable not in entries
+            ):
                 found.setdefault(each.entry, []).append(variable)
         return {entry: variables[0] for entry, variables in found.items() if len(variables) == 1}
 
@@ -380,7 +384,7 @@ class Manifest:
         table = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
         return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: table}})
 
-    def broken_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[BrokenGroup]:
+    def find_violated_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[ViolatedGroup]:
         """The groups whose rule does not hold.
 
         Args:
@@ -394,7 +398,9 @@ class Manifest:
                 members = [each for each in names if visible is None or each in visible]
                 count = sum(each in present_names for each in members)
                 if members and not _RULES[rule](count, len(members)):
-                    broken.append(BrokenGroup(name, rule, members, [each for each in members if each in present_names]))
+                    broken.append(
+                        ViolatedGroup(name, rule, members, [each for each in members if each in present_names])
+                    )
         return broken
 
 

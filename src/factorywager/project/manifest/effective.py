@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from ...formats.toml_text import TomlPath
 from ...model.filters import FILTERS
-from ...model.ref import entry_name
+from ...model.ref import variable_to_entry_name
 from ...model.reference import is_reference
 from . import check, dotenv_tables, profiles
 from .compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
@@ -133,7 +133,7 @@ def _separate_clashing_entries(secrets: Mapping[str, dict[str, Any]]) -> None:
     taken: set[str] = set()
     for name, table in secrets.items():
         if "name" not in table:
-            if (entry := entry_name(name)) in taken:
+            if (entry := variable_to_entry_name(name)) in taken:
                 table["name"] = name
             taken.add(entry)
 

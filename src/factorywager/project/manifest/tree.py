@@ -73,7 +73,9 @@ def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     for _ in walk.leaves():
         pass
     line_starts = [0, *(one.end() for one in re.finditer("\n", text))]
-    return ManifestTree(file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.keys.items()})
+    return ManifestTree(
+        file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.key_offsets.items()}
+    )
 
 
 def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:

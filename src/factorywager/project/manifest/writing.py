@@ -15,8 +15,8 @@ from typing import Any, Final
 from ...formats.toml_text import TomlWalk
 from ...formats.toml_writing import format_toml_key, format_toml_value, write_document
 
-_REST: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, after an item of a list
-_EMPTY: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
+_REST_OF_LINE: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, after an item of a list
+_EMPTY_INLINE_TABLE: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}
 _MAX_ATTEMPTS: Final = 20  # places at which a list may end; each try parses the whole file
 _CANNOT_EDIT: Final = "cannot edit the file automatically because of the way it is formatted"
 
@@ -94,7 +94,7 @@ def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = 
     walk = TomlWalk(normalized)
     for _ in walk.leaves():
         pass
-    begin = normalized.rfind("\n", 0, walk.keys[path]) + 1
+    begin = normalized.rfind("\n", 0, walk.key_offsets[path]) + 1
     lines = normalized[begin : find_table_end(normalized, path)].splitlines(keepends=True)
     while lines and lines[-1].strip()[:1] in ("", "#"):
         lines.pop()
@@ -147,7 +147,7 @@ def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    begin = walk.keys[path]
+    begin = walk.key_offsets[path]
     for end in re.compile(r"\]" if isinstance(new_value, list) else "true|false").finditer(text, begin):
         yield f"{text[:begin]}{format_toml_key(path[-1])} = {format_toml_value(new_value)}{text[end.end() :]}"
 
@@ -181,9 +181,11 @@ def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str
     walk = TomlWalk(normalized)
     ends = [leaf.end for leaf in walk.leaves() if leaf.path[: len(table)] == table][::-1]
     # The key belongs after the table's last one.  Not each end of a value is the end of a key, so the result decides.
-    candidates = [(normalized.find("\n", at) + 1 or len(normalized), f"{line}\n") for at in (*ends, walk.keys[table])]
+    candidates = [
+        (normalized.find("\n", at) + 1 or len(normalized), f"{line}\n") for at in (*ends, walk.key_offsets[table])
+    ]
     candidates += [(at, f", {line}") for at in ends[:1]]
-    if (empty := _EMPTY.match(normalized, walk.keys[table])) is not None:
+    if (empty := _EMPTY_INLINE_TABLE.match(normalized, walk.key_offsets[table])) is not None:
         return verify_edit(f"{normalized[: empty.start(1)]}{{ {line} }}{normalized[empty.end() :]}", expected, text)
     for at, addition in candidates:
         before = normalized[:at] if addition[0] == "," or normalized[:at].endswith("\n") else f"{normalized}\n"
@@ -209,11 +211,11 @@ def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     walk = TomlWalk(normalized)
     items = [leaf for leaf in walk.leaves() if leaf.path[:-1] == path]
     if not items:
-        at = normalized.index("[", walk.keys[path]) + 1
+        at = normalized.index("[", walk.key_offsets[path]) + 1
         return verify_edit(f"{normalized[:at]}{format_toml_value(item)}{normalized[at:]}", expected, text)
     begin, end = items[-1].begin, items[-1].end
     indent = normalized[normalized.rfind("\n", 0, begin) + 1 : begin]
-    rest = _REST.match(normalized, end)
+    rest = _REST_OF_LINE.match(normalized, end)
     if indent.strip() or rest is None:
         return verify_edit(f"{normalized[:end]}, {format_toml_value(item)}{normalized[end:]}", expected, text)
     comma = rest[1]  # on a line of its own: so is the new one, and a comment stays where it is
@@ -249,9 +251,9 @@ def find_table_end(text: str, path: tuple[str, ...]) -> int:
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    offsets = [at for each, at in walk.keys.items() if each[: len(path)] == path]
+    offsets = [at for each, at in walk.key_offsets.items() if each[: len(path)] == path]
     last = max(offsets, default=len(text))
-    following = [at for each, at in walk.keys.items() if at > last and each[: len(path)] != path]
+    following = [at for each, at in walk.key_offsets.items() if at > last and each[: len(path)] != path]
     if not following:
         return len(text)
     at = text.rfind("\n", 0, min(following)) + 1

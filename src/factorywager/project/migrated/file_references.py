@@ -13,9 +13,9 @@ from ...model.reference import SCHEME, format_reference
 from ...operations import Operations
 from ...records.reader import JournalReader
 from ...system.files.reading import read_regular_file
-from ..dotenv.lines import index_lines, name_shadowed_entry
+from ..dotenv.lines import get_shadowed_entry_name, index_lines
 from ..value_files import MAX_FILE_BYTES
-from .notes import MIGRATIONS
+from .notes import MIGRATION_JOURNALS
 
 
 class FileReference(NamedTuple):
@@ -34,7 +34,7 @@ def find_file_references(operations: Operations, ref: Ref) -> Flow[Sequence[File
     .. versionadded:: 1.4
     """
     yield from operations.serving(operations.terms())  # its name is known then
-    records = JournalReader.of(operations, MIGRATIONS)
+    records = JournalReader.from_operations(operations, MIGRATION_JOURNALS)
     try:
         journals = yield from records.journals()
     finally:
@@ -68,4 +68,8 @@ def _find_files_referring(runs: dict[str, tuple[str, str]], ref: Ref) -> list[Fi
 def _has_reference(raw: bytes, variable: str, entry: str) -> bool:
     """Whether a variable's line is a ``${FW_…}`` reference that stands for this entry."""
     line = index_lines(raw.decode("utf-8-sig", "replace")).get(variable) if b"FW_" in raw else None
-    return line is not None and line.form == "reference" and line.is_shadowed == entry.endswith(name_shadowed_entry(""))
+    return (
+        line is not None
+        and line.form == "reference"
+        and line.is_shadowed == entry.endswith(get_shadowed_entry_name(""))
+    )

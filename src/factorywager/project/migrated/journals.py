@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from ...records.journal import Journal
     from .notes import FileRecord
 
-BATCH_NAME: Final = "batch"  # `FileRecord.batch`
-MOVED_NAME: Final = "moved"  # `FileRecord.moved`
+BATCH_ATTACHMENT: Final = "batch"  # `FileRecord.batch`
+MOVED_ATTACHMENT: Final = "moved"  # `FileRecord.moved`
 
 
 def read_journals(operations: Operations) -> Flow[list[Journal[FileRecord]]]:
@@ -29,7 +29,7 @@ def read_journals(operations: Operations) -> Flow[list[Journal[FileRecord]]]:
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         return []
-    with closing(JournalReader.of(operations, notes.MIGRATIONS)) as records:
+    with closing(JournalReader.from_operations(operations, notes.MIGRATION_JOURNALS)) as records:
         return (yield from complete_journals(records, (yield from records.journals())))
 
 
@@ -44,15 +44,15 @@ def complete_journals(
 
 
 def _complete_journal(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[Journal[FileRecord]]:
-    found = yield from records.read_saved_many(journal, [BATCH_NAME, MOVED_NAME, notes.FOLDER_NAME])
+    found = yield from records.read_saved_many(journal, [BATCH_ATTACHMENT, MOVED_ATTACHMENT, notes.FOLDER_ATTACHMENT])
     raw = {name: bytes(value.bytes) for name, value in found.items()}
     folder = None
-    if notes.FOLDER_NAME in raw:
-        folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[notes.FOLDER_NAME]))
-    batch = raw[BATCH_NAME].decode() if BATCH_NAME in raw else None
+    if notes.FOLDER_ATTACHMENT in raw:
+        folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[notes.FOLDER_ATTACHMENT]))
+    batch = raw[BATCH_ATTACHMENT].decode() if BATCH_ATTACHMENT in raw else None
     manifests = tuple(file.path for file in (yield from notes.read_side_files(records, journal)) if not file.private)
     items = tuple(file._replace(folder=folder, batch=batch, manifests=manifests) for file in journal.items)
-    return apply_move(journal._replace(items=items), json.loads(raw.get(MOVED_NAME, b"{}")))
+    return apply_move(journal._replace(items=items), json.loads(raw.get(MOVED_ATTACHMENT, b"{}")))
 
 
 def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal[FileRecord]:

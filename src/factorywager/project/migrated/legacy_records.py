@@ -12,8 +12,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...flow import Flow
 from ...model import Ref, Secret
-from ...records.journal import KEY, PREVIOUS_KEY, SERVICE, Journal, Stage, encode_journal
-from .notes import LEGACY_SERVICE, MIGRATIONS, EntryRecord, FileRecord, FileTreatment
+from ...records.journal import (
+    FINGERPRINT_KEY_REF,
+    JOURNAL_SERVICE,
+    PREVIOUS_FINGERPRINT_KEY_REF,
+    Journal,
+    Stage,
+    encode_journal,
+)
+from .notes import LEGACY_SERVICE, MIGRATION_JOURNALS, EntryRecord, FileRecord, FileTreatment
 
 if TYPE_CHECKING:
     from ...model import Info
@@ -25,7 +32,7 @@ _JOURNAL: Final = "journal/"
 _STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.UNDOING}
 
 
-class MigrationRecords:
+class LegacyMigrationRecords:
     """A view of the records' vault in which legacy records appear converted.
 
     Each record is looked for under its legacy name first: another process may convert it at this moment.
@@ -62,27 +69,27 @@ class MigrationRecords:
 
 def _convert(entries: VaultEntries) -> None:
     # The key stays as well: if the earlier version is used again, its fingerprints are under a key that is known here.
-    key = entries.get(Ref(LEGACY_SERVICE, KEY.name))
+    key = entries.get(Ref(LEGACY_SERVICE, FINGERPRINT_KEY_REF.name))
     if key is not None:
-        current_key = entries.get(KEY)
+        current_key = entries.get(FINGERPRINT_KEY_REF)
         if current_key != key:
-            entries.set(KEY if current_key is None else PREVIOUS_KEY, key, None)
+            entries.set(FINGERPRINT_KEY_REF if current_key is None else PREVIOUS_FINGERPRINT_KEY_REF, key, None)
     for info in entries.list(LEGACY_SERVICE):
-        if info.name != KEY.name and (value := entries.get(Ref(LEGACY_SERVICE, info.name))) is not None:
+        if info.name != FINGERPRINT_KEY_REF.name and (value := entries.get(Ref(LEGACY_SERVICE, info.name))) is not None:
             name = _to_current_name(info.name)
-            entries.set(Ref(SERVICE, name), _convert_record(name, value), None)
+            entries.set(Ref(JOURNAL_SERVICE, name), _convert_record(name, value), None)
             entries.delete(Ref(LEGACY_SERVICE, info.name))
 
 
 def _to_current_name(name: str) -> str:
-    if name == KEY.name or name.startswith(_JOURNAL):
+    if name == FINGERPRINT_KEY_REF.name or name.startswith(_JOURNAL):
         return name
     identity, _, saved_name = name.partition("/")
     return f"{identity}/kept/{saved_name}"
 
 
 def _to_legacy_name(name: str) -> str:
-    return KEY.name if name == PREVIOUS_KEY.name else name.replace("/kept/", "/", 1)
+    return FINGERPRINT_KEY_REF.name if name == PREVIOUS_FINGERPRINT_KEY_REF.name else name.replace("/kept/", "/", 1)
 
 
 def _convert_record(name: str, value: Secret) -> Secret:
@@ -92,7 +99,7 @@ def _convert_record(name: str, value: Secret) -> Secret:
     from json import loads
 
     with value.lease() as view:
-        return Secret(encode_journal(_convert_journal(loads(bytes(view))), MIGRATIONS.codec))
+        return Secret(encode_journal(_convert_journal(loads(bytes(view))), MIGRATION_JOURNALS.codec))
 
 
 def _convert_journal(document: dict[str, Any]) -> Journal[FileRecord]:

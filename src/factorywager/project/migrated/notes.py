@@ -80,7 +80,7 @@ class FileRecord(NamedTuple):
     moved: tuple[tuple[str, str], ...] = ()
 
     @property
-    def access(self) -> Permissions:
+    def permissions(self) -> Permissions:
         """The permissions before the migration."""
         return Permissions(self.mode or 0o600, *(self.owner or ()))
 
@@ -110,16 +110,16 @@ def _decode(document: dict[str, Any]) -> FileRecord:
 
 
 def _open_legacy_records(vault: VaultStore) -> LegacyRecords:
-    from .legacy_records import MigrationRecords
+    from .legacy_records import LegacyMigrationRecords
 
-    return MigrationRecords(vault)
+    return LegacyMigrationRecords(vault)
 
 
 FORMAT: Final = StoredFormat("the migration record", 1)
 LEGACY_SERVICE: Final = "migrations"
 """The service of all records of version 1.3.8 in the records' vault."""
 
-MIGRATIONS: Final = JournalKind(
+MIGRATION_JOURNALS: Final = JournalKind(
     "migrations",
     "migration",
     Codec(FORMAT, _encode, _decode),
@@ -141,15 +141,15 @@ def list_paths(journal: Journal[FileRecord]) -> set[str]:
     return {file.path for file in journal.items if file.path is not None}
 
 
-FOLDER_NAME: Final = "folder"
+FOLDER_ATTACHMENT: Final = "folder"
 """The name under which a journal keeps `FileRecord.folder`."""
 
 
-SIDE_FILES_NAME: Final = "beside"
+SIDE_FILES_ATTACHMENT: Final = "beside"
 """The name under which a journal keeps the files that the migration writes beside its own; see `encode_side_files`."""
 
 
-DECLARED_NAME: Final = "declared"
+DECLARED_ATTACHMENT: Final = "declared"
 """The name under which a journal keeps `MigrationPlan.declared`, with spaces between the variables."""
 
 
@@ -166,7 +166,7 @@ def read_attachment(records: JournalReader[FileRecord], journal: Journal[FileRec
 
 def read_declared(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[frozenset[str]]:
     """`MigrationPlan.declared` of a migration."""
-    attachment = yield from records.read_saved(journal, DECLARED_NAME)
+    attachment = yield from records.read_saved(journal, DECLARED_ATTACHMENT)
     if attachment is None:
         return frozenset()
     with attachment.lease() as view:
@@ -175,7 +175,7 @@ def read_declared(records: JournalReader[FileRecord], journal: Journal[FileRecor
 
 def read_side_files(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[list[ManifestChange]]:
     """The files that a migration writes beside its own."""
-    attachment = yield from records.read_saved(journal, SIDE_FILES_NAME)
+    attachment = yield from records.read_saved(journal, SIDE_FILES_ATTACHMENT)
     if attachment is None:
         return []
     relocate = yield from records.read_relocation(journal)

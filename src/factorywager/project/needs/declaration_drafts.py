@@ -19,7 +19,7 @@ from ...formats.found import FoundValue
 from ...formats.names import may_be_secret
 from ...model import Ref
 from ...model.dangerous_variables import is_dangerous
-from ...model.ref import entry_name, is_reserved
+from ...model.ref import is_reserved, variable_to_entry_name
 from ...model.reference import is_reference, parse
 from ...model.standard_names import name_for_variable
 from ..dotenv.file_names import parse_profile
@@ -29,7 +29,7 @@ from ..value_files import ValueFile
 from .env_reads.env_read import VARIABLE_NAME, EnvRead, is_ambient_variable
 from .foreign_manifests import ForeignDeclaration
 
-_ORDER: Final = (
+_KEY_ORDER: Final = (
     "about", "docs", "type", "required", "secret", "default", "generate", "chain", "deliver", "as", "name", "own",
     "profile",
 )  # fmt: skip
@@ -116,7 +116,7 @@ class DeclarationDrafts:
         Args:
             example: whether the values are examples.
         """
-        file = str(source.given)
+        file = str(source.given_path)
         if source.path is not None:
             if source.path in self._paths:
                 return
@@ -124,14 +124,16 @@ class DeclarationDrafts:
             folder, name = os.path.split(source.path)
             file = name if folder == self._directory else file
         descriptions = _read_comments(source.raw) if example else {}
-        present = {found.key for found in source.found}
+        present = {found.key for found in source.values}
         references = find_commented_references(source.raw) if self._is_migrated else ()
         commented = [each for each in references if each.key not in present]
-        for found in sorted([*source.found, *commented], key=lambda each: each.line or 0):
+        for found in sorted([*source.values, *commented], key=lambda each: each.line or 0):
             name = found.label or found.key
             if not is_declarable(name):
                 continue
-            draft = self._record_occurrence(name, f"{source.given}:{found.line}" if found.line else str(source.given))
+            draft = self._record_occurrence(
+                name, f"{source.given_path}:{found.line}" if found.line else str(source.given_path)
+            )
             if found.line in descriptions:
                 draft.keys.setdefault("about", descriptions[found.line])
             if is_reference(found.value):
@@ -162,13 +164,13 @@ class DeclarationDrafts:
             without_template = judge_value(
                 name, re.sub(r"\{\{[^{}]*\}\}", "", found.value)
             )  # loaders pass {{…}} on as text
-            judgement = without_template if without_template.why_not == "configuration" else judgement
+            judgement = without_template if without_template.exclusion_reason == "configuration" else judgement
         if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
             draft.is_secret.append(True)
-        elif judgement.why_not == "configuration" or judgement.why_not.startswith("public"):
+        elif judgement.exclusion_reason == "configuration" or judgement.exclusion_reason.startswith("public"):
             draft.is_secret.append(False)
         draft.is_replaced |= judgement.must_stay and not example
-        if not example and found.value and judgement.why_not != PLACEHOLDER and not judgement.must_stay:
+        if not example and found.value and judgement.exclusion_reason != PLACEHOLDER and not judgement.must_stay:
             draft.files_with_value.add(file)
             if judgement.suspicion is not None:
                 self._in_use.append(file)
@@ -252,7 +254,7 @@ class DeclarationDrafts:
                         keys.setdefault("chain", ["store", "env", *sources])
                     elif draft.files_with_value and draft.entry is None:
                         keys["required"] = False  # programs read it from a file that is no source
-                found[name] = {key: keys[key] for key in _ORDER if key in keys}
+                found[name] = {key: keys[key] for key in _KEY_ORDER if key in keys}
         return found
 
     def _infer_required(self, draft: VariableDraft) -> list[str] | bool | None:
@@ -301,7 +303,7 @@ def _build_keys(name: str, draft: VariableDraft, service: str | None) -> dict[st
     entry = (
         draft.entry.name if draft.entry is not None and is_in_service else name_for_variable(service or "", name)
     )  # as `migrate` does
-    if entry != entry_name(name):
+    if entry != variable_to_entry_name(name):
         keys.setdefault("name", entry)
     if keys.get("required") is True:
         del keys["required"]

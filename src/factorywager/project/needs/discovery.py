@@ -13,7 +13,7 @@ from ...flow import Deadline, Flow
 from ...flow.progress import OnProgress, ignore_progress
 from ...formats import dotenv, shell
 from .. import value_files
-from ..dotenv.file_names import is_copy, is_example
+from ..dotenv.file_names import is_backup_copy, is_example
 from ..location import MANIFEST_NAME
 from . import foreign_manifests, varlock, wrangler
 from .declaration_drafts import DeclarationDrafts
@@ -80,7 +80,9 @@ def _list_candidate_files(directory: str) -> Iterator[str]:
     present = sorted(each.name for each in Path(directory).iterdir() if each.is_file() and not each.is_symlink())
     yield from (_format_path(directory, name) for name in _FOREIGN_FORMATS if name in present)
     values = [
-        name for name in present if dotenv.recognizes(name) and name not in _FOREIGN_FORMATS and not is_copy(name)
+        name
+        for name in present
+        if dotenv.recognizes(name) and name not in _FOREIGN_FORMATS and not is_backup_copy(name)
     ]
     yield from (_format_path(directory, name) for name in sorted(values, key=lambda name: not is_example(name)))
     yield from (_format_path(directory, name) for name in present if name == _DIRENV)

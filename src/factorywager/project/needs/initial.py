@@ -12,7 +12,7 @@ from ...errors import ConflictError
 from ...formats.toml_writing import format_toml_key, format_toml_value
 from ...model.named_tuple import NamedTuple
 from ...model.settings import DEFAULT_SERVICE
-from ...stores.team.file import FILE as TEAM_FILE
+from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
 from ..location import MANIFEST_NAME, PYPROJECT
 from ..manifest.team_source import add_team_source
 from ..manifest.writing import format_declaration
@@ -121,7 +121,7 @@ def reject_existing_manifest(directory: str) -> None:
         )
 
 
-def name_subproject_service(above: Manifest, directory: str) -> str | None:
+def derive_subproject_service(above: Manifest, directory: str) -> str | None:
     """Return a service for a subproject, which keeps its entries apart from those of other subprojects."""
     part = _INVALID_CHARACTERS.sub("-", os.path.basename(directory).lower()).strip("-")
     return f"{above.service}.{part}" if part else None

@@ -21,7 +21,7 @@ _QUOTED: Final = re.compile(
     "|".join(rf"{mark}(?:\\.|(?!{mark})[^\\])*{mark}" for mark in ('"""', "```", '"', "'", "`")), re.DOTALL
 )
 _OPENS: Final = re.compile(r"(?:[A-Za-z][A-Za-z0-9_]*\(|[\[{])")
-_PLAIN: Final = re.compile(r"[^#\n]*")
+_UNQUOTED_VALUE: Final = re.compile(r"[^#\n]*")
 _DECORATOR: Final = re.compile(
     r"@([A-Za-z][A-Za-z0-9_]*)(?:=(\"[^\"]*\"|'[^']*'|[A-Za-z]\w*\((?:[^()]|\([^()]*\))*\)|[^\s#]+)|\(((?:[^()]|\([^()]*\))*)\))?"
 )
@@ -122,7 +122,7 @@ def _find_value_end(text: str, offset: int) -> int:
         return quoted.end()
     opened = _OPENS.match(text, offset)
     if opened is None:
-        plain = _PLAIN.match(text, offset)
+        plain = _UNQUOTED_VALUE.match(text, offset)
         return plain.end() if plain else offset
     depth, end = 1, opened.end()
     while end < len(text) and depth:

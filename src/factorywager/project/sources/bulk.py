@@ -56,7 +56,7 @@ def read_references(
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)
-    operations.unlocker.announce(
+    operations.unlocker.expect_refs(
         lambda: [each.ref for services in stores.values() for group in services.values() for each in group]
     )
     try:
@@ -64,7 +64,7 @@ def read_references(
             if provider is None:
                 yield from _read(operations, services, results)
             else:
-                yield from _read_elsewhere(operations, provider, services, results)
+                yield from _read_from_provider(operations, provider, services, results)
     except BaseException:
         for value in results.values.values():
             value.wipe()
@@ -72,13 +72,13 @@ def read_references(
     return results
 
 
-def _read_elsewhere(
+def _read_from_provider(
     operations: Operations, provider: str, services: Mapping[str, list[Reference]], results: ReferenceResults
 ) -> Flow[None]:
-    from ...stores.registry import open_named
+    from ...stores.registry import open_store_by_name
 
     try:
-        other = operations.on(open_named(provider))
+        other = operations.on(open_store_by_name(provider))
     except FactoryWagerError as error:
         results.failures.update(dict.fromkeys((each for group in services.values() for each in group), error))
         return

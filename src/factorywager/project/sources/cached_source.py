@@ -21,23 +21,25 @@ class CachedSource:
     Args:
         operations: the store that holds the cache.
         service: a service that is used only for this cache.
-        writes: whether to cache new values. Commands that only check a project change nothing.
+        update_cache: whether to cache new values. Commands that only check a project change nothing.
     """
 
     may_block = True
 
-    def __init__(self, source: Source, operations: Operations, service: str, seconds: float, *, writes: bool) -> None:
+    def __init__(
+        self, source: Source, operations: Operations, service: str, seconds: float, *, update_cache: bool
+    ) -> None:
         self.name = source.name
         self.is_expensive = source.is_expensive
         self.is_text = source.is_text
         self._source = source
         self._operations = operations
         self._service = service
-        self._seconds = seconds
-        self._writes = writes
+        self._max_age_seconds = seconds
+        self._update_cache = update_cache
 
-    def place(self, declaration: Declaration) -> str:
-        return self._source.place(declaration)
+    def describe_location(self, declaration: Declaration) -> str:
+        return self._source.describe_location(declaration)
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         operations = self._operations.until(deadline)
@@ -51,7 +53,7 @@ class CachedSource:
         if not uncached:
             return SourceAnswer(values)
         result = yield from self._source.read(uncached, deadline)
-        for variable, fresh in result.values.items() if self._writes else ():
+        for variable, fresh in result.values.items() if self._update_cache else ():
             with fresh.bytes as view:
                 entry = Secret(b"%d\n" % int(time.time()) + view)
             yield from operations.set(Ref(self._service, names[variable]), entry)
@@ -62,4 +64,4 @@ class CachedSource:
         with entry.bytes as view:
             since, _, value = bytes(view).partition(b"\n")
         entry.wipe()
-        return value if since.isdigit() and 0 <= time.time() - int(since) < self._seconds else None
+        return value if since.isdigit() and 0 <= time.time() - int(since) < self._max_age_seconds else None

@@ -26,7 +26,7 @@ class CommandSource:
         self._argv = argv
         self._programs = programs
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} ({self._argv[0]})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:

@@ -13,7 +13,7 @@ from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
 _MAX_BYTES: Final = 1 << 24  # bytes
-_HINT: Final = (
+_ENCRYPTED_VALUE_HINT: Final = (
     "decrypt it with its own tool in a `command` source, or run `fw secret migrate` to move the values to the store"
 )
 
@@ -47,7 +47,7 @@ class FileSource:
         self._allowed = allowed
         self._identity = identity
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} ({self._path})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
@@ -71,7 +71,7 @@ class FileSource:
             if text is None:
                 continue
             if _is_encrypted(text):
-                failures[declaration.variable] = CorruptError("the value is encrypted", hint=_HINT)
+                failures[declaration.variable] = CorruptError("the value is encrypted", hint=_ENCRYPTED_VALUE_HINT)
             else:
                 values[declaration.variable] = Secret(text)
         return SourceAnswer(values, failures)

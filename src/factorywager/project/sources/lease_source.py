@@ -42,7 +42,7 @@ class LeaseSource:
         self._allowed = allowed
         self._auth = auth
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} (lease from {self._lease.place})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:

@@ -12,7 +12,7 @@ from ...model.settings import Settings
 from ...stores import registry
 from ...stores.fields import FieldsStore
 from ...stores.openbao.any_version import AnyVersionStore
-from ...stores.registry import BY_NAME
+from ...stores.registry import BUILT_IN_BY_NAME
 from ...stores.store import Store, Terms
 
 _AUTH_KEYS: Final = ("token", "role_id", "secret_id", "username", "password")
@@ -70,5 +70,5 @@ def open_openbao_source(
         store = AnyVersionStore(place, server_environment, login if auth else None)
         return FieldsStore(store, store)
 
-    provider = BY_NAME["openbao"].with_factory(open_store)
+    provider = BUILT_IN_BY_NAME["openbao"].with_factory(open_store)
     return registry.open_provider(provider, Settings.current()), service or None

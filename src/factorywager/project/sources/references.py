@@ -57,7 +57,7 @@ def expand_references(
             value.wipe()
 
 
-def list_referred(lookups: Iterable[ChainLookup]) -> list[Ref]:
+def list_referenced_refs(lookups: Iterable[ChainLookup]) -> list[Ref]:
     """Return the entries that the values refer to."""
     return [each.ref for lookup in lookups for each in find_references(_read_text(lookup) or "")]
 

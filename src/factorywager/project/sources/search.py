@@ -34,16 +34,16 @@ class ChainLookup:
         self.failure: FactoryWagerError | None = None
         self.tried: list[SourceAttempt] = []
         self.warnings: list[str] = []
-        self.links: list[ChainItem] = declaration.chain
+        self.remaining_chain: list[ChainItem] = declaration.chain
 
     @property
     def is_finished(self) -> bool:
-        return self.value is not None or self.failure is not None or not self.links
+        return self.value is not None or self.failure is not None or not self.remaining_chain
 
     def apply_answer(self, source: Source, answer: SourceAnswer) -> None:
         """Take the answer of the next source in the chain."""
-        item, name = self.links.pop(0), self.declaration.variable
-        place = source.place(self.declaration)
+        item, name = self.remaining_chain.pop(0), self.declaration.variable
+        place = source.describe_location(self.declaration)
         failure = answer.failures.get(name)
         if failure is not None:
             if (
@@ -105,7 +105,7 @@ class ChainSearch:
         pending: dict[str, list[Declaration]] = {}
         for lookup in lookups:
             while not lookup.is_finished:
-                name = lookup.links[0].source
+                name = lookup.remaining_chain[0].source
                 answer = self._answers.get(name, {}).get(lookup.declaration.variable)
                 if answer is None:
                     pending.setdefault(name, []).append(lookup.declaration)
@@ -155,7 +155,7 @@ def _list_pending_for(source: Source, lookups: Sequence[ChainLookup]) -> list[De
     return [
         lookup.declaration
         for lookup in lookups
-        if not lookup.is_finished and any(item.source == source.name for item in lookup.links)
+        if not lookup.is_finished and any(item.source == source.name for item in lookup.remaining_chain)
     ]
 
 

@@ -62,7 +62,7 @@ class Source(Protocol):
     is_expensive: bool
     is_text: bool
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         """The place where it looks, for messages: ``store (vault: shop-api/db-password)``."""
         ...
 
@@ -86,7 +86,7 @@ class EnvironmentSource:
         self._prefix = prefix
         self._environment = environment
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} (${self._variable(declaration)})"
 
     def _variable(self, declaration: Declaration) -> str:
@@ -120,7 +120,7 @@ class AbsentSource:
         self.name = name
         self._path = path
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} ({self._path})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
@@ -137,7 +137,7 @@ class FailedSource:
         self.name = name
         self._error = error
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return self.name
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
@@ -161,7 +161,7 @@ class PromptSource:
         self._ask = ask
         self._why_not = why_not
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         return f"{self.name} (terminal)"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:

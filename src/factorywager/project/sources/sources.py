@@ -48,23 +48,23 @@ class ProjectSources:
         self._settings = settings
         self._leases = leases
         self._stores: dict[str, StoreSource] = {}
-        self.served: str | None = None  # see `Resolver.exclude_served_file`
+        self.served_path: str | None = None  # see `Resolver.exclude_served_file`
 
-    def open_all(self, *, ask: bool, keeps: bool = False) -> Mapping[str, Source]:
+    def open_all(self, *, ask: bool, update_cache: bool = False) -> Mapping[str, Source]:
         """Every source by name.  Nothing is connected yet.
 
         Args:
             ask: whether prompts are allowed.
-            keeps: whether values of sources with a ``max_age`` are cached.
+            update_cache: whether values of sources with a ``max_age`` are cached.
         """
-        return _LazySources(self, ask, keeps)
+        return _LazySources(self, ask, update_cache)
 
     def close(self) -> None:
         for source in self._stores.values():
             if source.operations.store is not self._operations.store:
                 source.operations.close()
 
-    def open_source(self, name: str, *, ask: bool, keeps: bool = False) -> Source:
+    def open_source(self, name: str, *, ask: bool, update_cache: bool = False) -> Source:
         """The source of that name, of any kind."""
         source = self._create_source(name, ask)
         age = self._manifest.sources[name].get("max_age")
@@ -75,7 +75,7 @@ class ProjectSources:
 
         service = f"{self._manifest.services[0]}/kept/{name}"
         return CachedSource(
-            source, self._operations.declared(), service, parse_duration(age).total_seconds(), writes=keeps
+            source, self._operations.declared(), service, parse_duration(age).total_seconds(), update_cache=update_cache
         )
 
     def _create_source(self, name: str, ask: bool) -> Source:
@@ -92,7 +92,7 @@ class ProjectSources:
 
                 if not source_keys.get("command"):
                     raise ArgumentValueError(f"[sources.{name}] is missing the key 'command'")
-                return CommandSource(name, source_keys["command"], self._create_programs("sources", name))
+                return CommandSource(name, source_keys["command"], self._create_command_runner("sources", name))
             case "lease":
                 return self._open_lease(name, source_keys)
         return self.open_store(name)
@@ -121,7 +121,7 @@ class ProjectSources:
 
     def unlock_values(self, lookups: Collection[ChainLookup], deadline: Deadline) -> Flow[None]:
         """Read the protected secrets at which searches have ended, with one prompt for all of them."""
-        from .references import list_referred
+        from .references import list_referenced_refs
 
         unlocker = self._operations.unlocker
         if unlocker.ask is None and not unlocker.keys:
@@ -133,7 +133,7 @@ class ProjectSources:
             if source and error is not None and error.is_protected:
                 locked.setdefault(source, []).append(lookup)
                 refs += [Ref(error.service, error.name)] if error.service and error.name else []
-        unlocker.announce(lambda: [*refs, *list_referred(lookups)])
+        unlocker.expect_refs(lambda: [*refs, *list_referenced_refs(lookups)])
         for source, source_lookups in locked.items():
             answer = yield from source.read([lookup.declaration for lookup in source_lookups], deadline, unlock=True)
             for lookup in source_lookups:
@@ -174,7 +174,7 @@ class ProjectSources:
                 lookup.value.wipe()
             lookup.tried.append(SourceAttempt(lookup.place or "", reason))
             lookup.value = yield from shared.require(pair.team)
-            lookup.source, lookup.place, lookup.failure = team, team.place(lookup.declaration), None
+            lookup.source, lookup.place, lookup.failure = team, team.describe_location(lookup.declaration), None
         return [each.pair.name for each in found]
 
     def may_reach(self, ref: Ref) -> bool:
@@ -210,9 +210,12 @@ class ProjectSources:
         """Whether a value that is missing can be generated and stored."""
         from ..generation import is_generated_in
 
-        return is_generated_in(declaration, list(self._manifest.profiles)) and self.destination(declaration) is not None
+        return (
+            is_generated_in(declaration, list(self._manifest.profiles))
+            and self.find_writable_store(declaration) is not None
+        )
 
-    def destination(self, declaration: Declaration) -> StoreSource | None:
+    def find_writable_store(self, declaration: Declaration) -> StoreSource | None:
         """The store to which a new value goes: the first of its chain that may be written."""
         source_name = self._manifest.find_writable_source(declaration)
         return None if source_name is None else self.open_store(source_name)
@@ -229,19 +232,19 @@ class ProjectSources:
         from ...operations.checked import get_or_create
         from ..generation import generate_value
 
-        destination = self.destination(declaration)
+        destination = self.find_writable_store(declaration)
         assert destination is not None
         ref = yield from destination.choose_new_ref(declaration)
-        programs = self._create_programs("secrets", declaration.variable)
+        programs = self._create_command_runner("secrets", declaration.variable)
         deadline = Deadline(self._operations.timeout)
         fresh = yield from generate_value(declaration, lambda argv: programs.read_output(argv, deadline))
         try:
             stored = yield from get_or_create(destination.operations, ref, lambda: Secret(fresh.bytes))
         finally:
             fresh.wipe()
-        return stored, f"{destination.place(declaration)}, generated"
+        return stored, f"{destination.describe_location(declaration)}, generated"
 
-    def _create_programs(self, table: str, name: str) -> ProjectCommandRunner:
+    def _create_command_runner(self, table: str, name: str) -> ProjectCommandRunner:
         """The programs that a manifest names, in its directory."""
         from ...system.programs import ProjectCommandRunner
 
@@ -255,7 +258,7 @@ class ProjectSources:
         path, root = self._project.locate_source_file(name), self._project.root
         if path is None:
             raise ArgumentValueError(f"[sources.{name}] is missing the key 'path'")
-        if os.path.realpath(path) == self.served:
+        if os.path.realpath(path) == self.served_path:
             return AbsentSource(name, path)
         identity_location = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
         identity = partial(self._read_credential, name, identity_location)
@@ -300,7 +303,7 @@ class ProjectSources:
         answer = yield from read([declaration], deadline)
         for error in answer.failures.values():
             raise error
-        return answer.values.get(declaration.variable), source.place(declaration)
+        return answer.values.get(declaration.variable), source.describe_location(declaration)
 
     def _open_prompt(self, name: str, ask: bool) -> PromptSource:
         if not self._manifest.may_prompt:
@@ -311,7 +314,7 @@ class ProjectSources:
 
     def _open_provider(self, name: str, kind: str) -> Operations:
         from ...stores.provider import find_store_address
-        from ...stores.registry import PROVIDERS, open_named
+        from ...stores.registry import PROVIDERS, open_store_by_name
         from ..manifest.problem import suggest_similar
 
         kinds = ["store", *sorted(READ_ONLY_KINDS), *PROVIDERS.names()]
@@ -326,7 +329,7 @@ class ProjectSources:
             if self._project.branch:  # the file is on that branch too, so no search finds it
                 where = f"{kind}://{self._project.root}"
             settings = settings.under(store=where)
-        return self._operations.on(open_named(kind, f"the source {name}", settings))
+        return self._operations.on(open_store_by_name(kind, f"the source {name}", settings))
 
 
 _DEFAULT_IDENTITY: Final = "store:age-identity"  # decrypts an age file whose source sets no identity
@@ -337,14 +340,14 @@ class _LazySources(dict[str, Source]):
 
     def __init__(self, sources: ProjectSources, ask: bool, keeps: bool) -> None:
         super().__init__()
-        self._keeps = keeps
+        self._update_cache = keeps
         self._sources = sources
         self._ask = ask
 
     def __missing__(self, name: str) -> Source:
         source: Source
         try:
-            source = self._sources.open_source(name, ask=self._ask, keeps=self._keeps)
+            source = self._sources.open_source(name, ask=self._ask, update_cache=self._update_cache)
         except FactoryWagerError as error:
             source = FailedSource(name, error)
         self[name] = source

@@ -19,7 +19,7 @@ from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.reference import is_reference, parse
 from ...operations import Operations
-from ...operations.follow import check_reachable, read
+from ...operations.follow import read, reject_reserved_service
 from ..manifest.compiled import Declaration, Manifest
 from .source import SourceAnswer
 
@@ -56,7 +56,7 @@ class StoreSource:
         self._service = service
         self._may_reach = may_reach
 
-    def place(self, declaration: Declaration) -> str:
+    def describe_location(self, declaration: Declaration) -> str:
         if declaration.foreign_entry is not None:
             return f"{self.name} ({self.operations.name}: {declaration.foreign_entry})"
         store, entry = self.operations.name, self._entry(declaration)
@@ -76,7 +76,9 @@ class StoreSource:
 
     def choose_new_ref(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for its first value."""
-        return self._name_new(self._service or self._manifest.find_home_service(declaration.variable), declaration)
+        return self._choose_ref_in_service(
+            self._service or self._manifest.find_home_service(declaration.variable), declaration
+        )
 
     def choose_replacement_ref(self, declaration: Declaration) -> Flow[Ref]:
         """Return the entry for a value that replaces the current one.
@@ -87,7 +89,7 @@ class StoreSource:
         from ...stores.spelling import ignores_case
         from ..legacy_names import has_other_spelling
 
-        refs, variable = self.list_usual_refs(declaration), self._find_variable(declaration)
+        refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
         for at, ref in enumerate(refs):
             found = ref
             value = yield from self.operations.stored().get(ref)
@@ -101,23 +103,23 @@ class StoreSource:
             elif value is None:
                 continue
             selected = refs[at - at % len(self._manifest.profiles)]
-            return found if selected == ref else (yield from self._name_new(selected.service, declaration))
+            return found if selected == ref else (yield from self._choose_ref_in_service(selected.service, declaration))
         return (yield from self.choose_new_ref(declaration))
 
-    def _name_new(self, service: str, declaration: Declaration) -> Flow[Ref]:
+    def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
         from ..legacy_names import prefers_variable_names
 
-        variable = self._find_variable(declaration)
+        variable = self._find_other_spelling(declaration)
         if variable and (yield from prefers_variable_names(self.operations, service)):
             return Ref(service, variable)
         return Ref(service, self._entry(declaration))
 
-    def _find_variable(self, declaration: Declaration) -> str | None:
+    def _find_other_spelling(self, declaration: Declaration) -> str | None:
         """The other spelling of its entry's name."""
         return None if declaration.name_in_source(self.name) else self._manifest.variable_names.get(declaration.entry)
 
-    def _find_variables(self, declarations: Sequence[Declaration]) -> dict[str, str]:
-        return {each.variable: other for each in declarations if (other := self._find_variable(each))}
+    def _find_other_spellings(self, declarations: Sequence[Declaration]) -> dict[str, str]:
+        return {each.variable: other for each in declarations if (other := self._find_other_spelling(each))}
 
     def _entry(self, declaration: Declaration) -> str:
         return declaration.name_in_source(self.name) or declaration.entry
@@ -167,14 +169,14 @@ class StoreSource:
         failures: dict[str, FactoryWagerError],
     ) -> Flow[None]:
         """Read the values that stronger services do not have."""
-        check_reachable(operations, service)
+        reject_reserved_service(operations, service)
         names = {each.variable: self._entry(each) for each in wanted}
         is_bulk = operations.name in _BULK_READ_STORES
-        others = self._find_variables(wanted) if is_bulk else {}
+        others = self._find_other_spellings(wanted) if is_bulk else {}
         found = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
         try:
             answered = found.keys() | found.unreadable.keys()
-            missing = self._find_variables([each for each in wanted if names[each.variable] not in answered])
+            missing = self._find_other_spellings([each for each in wanted if names[each.variable] not in answered])
             if missing and not is_bulk:
                 with suppress(AccessDeniedError):  # a policy may allow only the usual names
                     more = yield from operations.get_readable(service, list(dict.fromkeys(missing.values())))
@@ -208,7 +210,7 @@ class StoreSource:
         value: Secret | None = None
         reference = parse(foreign_entry) if is_reference(foreign_entry) else None
         service = foreign_entry if reference is None else reference.ref.service
-        check_reachable(operations, service)
+        reject_reserved_service(operations, service)
         if not self._may_reach(service):
             failures[declaration.variable] = AccessDeniedError(
                 f"{foreign_entry} is outside this project", hint="review the manifest, then run `fw allow`"

@@ -112,18 +112,18 @@ def _serve_link(session: Session, options: Options, stop_signals: Collection[int
         report=session.output.warning,
     )
     try:
-        watch.start()
+        watch.subscribe()
         with _allow_prompts(session, stop_signals):
             snapshot = refresh()
-        link.show(snapshot.text.encode())
-        _announce(session, options, snapshot)
-        watch.begin(snapshot)
+        link.set_contents(snapshot.text.encode())
+        _print_serving_note(session, options, snapshot)
+        watch.start_polling(snapshot)
         # only now: what a thread starts would inherit it, and Node would not see its children end
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})
         waiting = True
         while waiting:
             if watch.is_due():
-                link.show(watch.take().text.encode())
+                link.set_contents(watch.take().text.encode())
             waiting = signal.sigwait({*stop_signals, signal.SIGCHLD}) == signal.SIGCHLD
     finally:
         watch.close()
@@ -153,7 +153,7 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
     try:
         with _allow_prompts(session, stop_signals):
             snapshot = _take_snapshot(session, options)  # a mistake is reported here, not to the first reader
-        _announce(session, options, snapshot)
+        _print_serving_note(session, options, snapshot)
         Thread(target=serve, daemon=True).start()
         signal.sigwait(stop_signals)
         if lost.is_set():  # the next reader would wait for ever
@@ -163,7 +163,7 @@ def _serve_pipe(session: Session, options: Options, stop_signals: Collection[int
         pipe.close()
 
 
-def _announce(session: Session, options: Options, snapshot: _Snapshot) -> None:
+def _print_serving_note(session: Session, options: Options, snapshot: _Snapshot) -> None:
     message = f"Serving {options.path}; press Ctrl-C to stop"
     session.output.note("; ".join([message, *([] if options.link else [_PIPE_LIMITS_NOTE]), *snapshot.warnings]) + ".")
     if not snapshot.text:
@@ -193,7 +193,7 @@ def _accept_readers(session: Session, options: Options, pipe: NamedPipe, announc
                 if remark not in announced:
                     session.output.warning(remark)  # which skips repeats
         except FactoryWagerError as error:
-            session.output.failure(
+            session.output.write_error_text(
                 f"cannot provide values to a process that opened {options.path}: {error}", error.hint
             )
             text = "# FactoryWager could not read the values. See the output of `fw project env-file`.\n"
@@ -244,7 +244,7 @@ def _take_snapshot(session: Session, options: Options) -> _Snapshot:
         found |= session.run(selection.read_settings(skipped.append))
         values = reveal_and_wipe({name: each for name, each in found.items() if each.declaration.file is None})
         supported, remarks = EXPORTS[options.format].select_supported(values | collect_blanks(resolver, found))
-        paths = [*project.present, *project.absent, *project.source_files]
+        paths = [*project.existing_paths, *project.missing_paths, *project.source_files]
         paths += [path for layout in resolver.dotenv.layouts for path in layout.watched if path != served_path]
         return _Snapshot(EXPORTS[options.format].write(supported), [*skipped, *remarks], paths)
     finally:

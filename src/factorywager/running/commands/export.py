@@ -109,7 +109,7 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
     if options.format == _SYSTEMD:
-        return {}, _to_systemd(chosen, Deadline(options.timeout)), notes
+        return {}, _format_systemd_creds(chosen, Deadline(options.timeout)), notes
     # a file has no value for a variable
     values = reveal_and_wipe({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
@@ -133,16 +133,18 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
         if rejected := select_reserved(_GITHUB, values):
             session.output.warning(describe_reserved(rejected, "the GitHub Actions runner"))
             values = {name: value for name, value in values.items() if name not in rejected}
-        return {}, _to_github(options, values, [name for name in secret if name in values]), notes
+        return {}, _export_to_github(options, values, [name for name in secret if name in values]), notes
     export_format = EXPORTS[options.format]
     supported, warnings = export_format.select_supported(values)
     for remark in warnings:
         session.output.warning(remark)
     if delivery is not None and options.output is None:  # it goes to this very shell
-        from ...project.inheritance import record_values
+        from ...project.inheritance import build_record_variables
 
         resolver = current.resolver(session)
-        supported |= record_values(supported, resolver, selection.settings, delivery.modes, timestamp=_FIXED_TIME)
+        supported |= build_record_variables(
+            supported, resolver, selection.settings, delivery.modes, timestamp=_FIXED_TIME
+        )
     return values, export_format.write(supported), notes
 
 
@@ -223,7 +225,7 @@ def _unset(session: Session, options: Options, selection: VariableSelection) -> 
     )
 
 
-def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
+def _format_systemd_creds(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
     """A service reads every value as a file, also those that a command gets in its environment."""
     from ...project.manifest.conversion import get_required_newline
     from ..systemd import build_drop_in
@@ -236,7 +238,7 @@ def _to_systemd(chosen: Mapping[str, ValueOutcome], deadline: Deadline) -> str:
     return build_drop_in(values, deadline)
 
 
-def _to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
+def _export_to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
     """Append to the job's file of variables; returns the commands that mask, which the runner reads from the output."""
     from ...system.files.writing import append
     from ..exports import github

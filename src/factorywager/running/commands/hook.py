@@ -35,7 +35,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.settings import HOOK_STATE, is_behind_broker
-from ...model.wsl import share_with_windows
+from ...model.wsl import build_wslenv
 from ..exports.hooks import HOOKS, WatchedFiles, build_hook_script
 
 if TYPE_CHECKING:
@@ -95,7 +95,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     times = [os.stat(path).st_mtime_ns for path in changed]
     watched = _list_watched(session, shell, since, notes)
     watch = hook.watch(watched._replace(files=[*watched.files, *changed]))
-    project, level = _find_allowed(session, shell, notes)
+    project, level = _find_allowed_project(session, shell, notes)
     if not loads:
         if project is not None and project.root == state.root:
             return watch, notes
@@ -126,7 +126,7 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
             del values[name], previous[name]
         hashes = {name: hash_value(value, key) for name, value in values.items()}
         fresh = HookState(project.root, digest, hashes, encrypt_former_values(previous, key))
-        text += hook.load(_add_record(session, values) if shell == "direnv" else values)
+        text += hook.load(_add_delivery_record(session, values) if shell == "direnv" else values)
     if fresh != state:
         text += hook.state(fresh.serialize() if fresh.root else None)
     if shell != "direnv":  # which shows that itself
@@ -134,11 +134,11 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
     return text + watch, notes
 
 
-def _add_record(session: Session, values: dict[str, str]) -> dict[str, str]:
+def _add_delivery_record(session: Session, values: dict[str, str]) -> dict[str, str]:
     """direnv keeps no `HookState`, so it gets the record that `run` writes."""
-    from ...project.inheritance import record_values
+    from ...project.inheritance import build_record_variables
 
-    return values and values | record_values(values, current.resolver(session))
+    return values and values | build_record_variables(values, current.resolver(session))
 
 
 def _list_watched(session: Session, shell: str, since: str, notes: list[str]) -> WatchedFiles:
@@ -148,7 +148,12 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
 
     try:
         project = current.project(session)
-        paths = [*project.present, *project.absent, *_list_sources(session, project), Trust().locate_record(project)]
+        paths = [
+            *project.existing_paths,
+            *project.missing_paths,
+            *_list_sources(session, project),
+            Trust().locate_record(project),
+        ]
         if Trust().is_shell_allowed(project):
             paths += _list_new_file_paths(project, shell)
     except FactoryWagerError as error:
@@ -181,7 +186,7 @@ def _list_new_file_paths(project: Project, shell: str) -> list[str]:
     return [os.path.join(folder, name) for folder in folders for name in _LIKELY_NEW_FILES]
 
 
-def _find_allowed(session: Session, shell: str, notes: list[str]) -> tuple[Project | None, str]:
+def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tuple[Project | None, str]:
     """The directory's project if it has something to load and is allowed, and the level as for
     `delivery.list_deliverable`.
     """
@@ -269,7 +274,7 @@ def _resolve_shell_values(
         resolver.require(found)
     except FactoryWagerError as error:
         notes.append(_format_error(error))
-    return values and values | share_with_windows({**own_variables, **values}, values)
+    return values and values | build_wslenv({**own_variables, **values}, values)
 
 
 def _report_untrusted_members(session: Session) -> list[str]:

@@ -83,7 +83,9 @@ def run(session: Session, options: Options) -> Result[Injected]:
             write(text.encode() + (b"\n" if text and not text.endswith("\n") else b""))  # `>> FILE` needs whole lines
         return Result(document, note=notes)
     count = f"{len(values)} value{'' if len(values) == 1 else 's'}"
-    done = f"{options.tense('filled in', 'fill in').capitalize()} {count} in {options.output or options.template}."
+    done = (
+        f"{options.past_or_would('filled in', 'fill in').capitalize()} {count} in {options.output or options.template}."
+    )
     return Result(document, note=[done, *notes])
 
 
@@ -123,7 +125,9 @@ def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot
 
     variables = list(dict.fromkeys(slot.target for slot in slots if not is_reference(slot.target)))
     session.allow_protected()
-    session.unlocker.announce(lambda: [parse_reference(slot.target).ref for slot in slots if is_reference(slot.target)])
+    session.unlocker.expect_refs(
+        lambda: [parse_reference(slot.target).ref for slot in slots if is_reference(slot.target)]
+    )
     values = _resolve_variables(session, options, slots, variables) if variables else {}
     return values | _resolve_references(session, options, [slot for slot in slots if is_reference(slot.target)])
 
@@ -142,7 +146,7 @@ def _resolve_variables(
     unknown = [slot for slot in slots if slot.target in variables and slot.target not in known]
     if unknown:
         where = "factorywager.toml" if options.scope is None else f"scope {options.scope} of factorywager.toml"
-        withheld = {name: each for name, each in manifest.declarations.items() if not each.reaches("get")}
+        withheld = {name: each for name, each in manifest.declarations.items() if not each.allows_delivery("get")}
         raise NotFoundError(
             "\n  ".join(
                 f"{_format_position(options, slot)}: {slot.target} is not "

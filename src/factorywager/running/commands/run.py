@@ -30,7 +30,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError, PlatformError
 from ...model.settings import BROKER_ENV, has_broker_address
-from ..environment import may_be_filtered, read_own_environment
+from ..environment import may_be_filtered_by_agent, read_own_environment
 from ..execution import execute_plan
 from ..options import Options
 from ..plan import RunPlan, build_plan
@@ -85,7 +85,7 @@ def _restore_filtered(session: Session) -> None:
     """When an agent starts this command as an MCP server, get back the settings and the broker that it has removed."""
     if has_broker_address() and BROKER_ENV in os.environ:
         return
-    if BROKER_ENV in os.environ or may_be_filtered(session.parent_pid):
+    if BROKER_ENV in os.environ or may_be_filtered_by_agent(session.parent_pid):
         from ..agent_variables import read_environment, restore_variables
 
         if lost := restore_variables(read_environment(session.parent_pid)):
@@ -124,10 +124,10 @@ def _read_options(options: Options) -> RunRequest:
 def _print_plan_warnings(session: Session, plan: RunPlan) -> None:
     for warning in plan.warnings:
         session.output.warning(warning)
-    if plan.advice or plan.mentions:
+    if plan.advice or plan.one_time_notices:
         from ..run_notes import mention_once, warn_once
 
-        for text in plan.mentions:
+        for text in plan.one_time_notices:
             mention_once(session.output, text)
         for text in plan.advice:
             warn_once(session.output, text)
@@ -135,10 +135,10 @@ def _print_plan_warnings(session: Session, plan: RunPlan) -> None:
         from ..run_notes import warn_of_no_values
 
         warn_of_no_values(session.output, plan.project)
-    elif plan.overriding and any(map(os.path.lexists, (".env", ".env.local"))):
-        from ..run_notes import warn_of_other_values
+    elif plan.dotenv_overrides and any(map(os.path.lexists, (".env", ".env.local"))):
+        from ..run_notes import warn_of_overridden_values
 
-        warn_of_other_values(session.output, plan.overriding)
+        warn_of_overridden_values(session.output, plan.dotenv_overrides)
 
 
 def _confirm_disk(session: Session, options: Options, names: str, reason: PlatformError) -> None:

@@ -59,10 +59,10 @@ def _gitlab(values: Mapping[str, str]) -> str:
 
 
 def _tfvars(values: Mapping[str, str]) -> str:
-    return join_lines(f"{name} = {_hcl(name, value)}" for name, value in values.items())
+    return join_lines(f"{name} = {_quote_hcl(name, value)}" for name, value in values.items())
 
 
-def _hcl(name: str, value: str) -> str:
+def _quote_hcl(name: str, value: str) -> str:
     """A quoted template without a template (HCL native syntax specification, "Template expressions").
 
     Terraform composes letters and their accents, as Unicode's form NFC has them.

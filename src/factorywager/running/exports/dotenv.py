@@ -17,8 +17,8 @@ from .quoting import join_lines
 
 _BARE: Final = re.compile(r"[A-Za-z0-9_./:@%+,-]+")  # what every reader leaves unchanged
 _PATH: Final = re.compile(r"[A-Za-z0-9_./:@%+,\\-]+")  # and this, but for shells and systemd
-_REPLACED: Final = re.compile(r"\$\{[^}:]*(?::-[^}]*)?\}")  # by python-dotenv (its `variables.py`)
-_EXPANDED: Final = re.compile(r"\$[\w{]|\\\$", re.ASCII)  # by Next, Vite or Bun
+_PYTHON_DOTENV_EXPANSION: Final = re.compile(r"\$\{[^}:]*(?::-[^}]*)?\}")  # by python-dotenv (its `variables.py`)
+_JS_DOTENV_EXPANSION: Final = re.compile(r"\$[\w{]|\\\$", re.ASCII)  # by Next, Vite or Bun
 
 _USE_EXPAND_FORMAT: Final = "use `--format dotenv-expand`"
 _USE_RUN: Final = "use `fw run` to pass it unchanged"
@@ -31,7 +31,7 @@ def _write_dotenv(values: Mapping[str, str]) -> str:
 def _quote_value(name: str, value: str) -> str:
     if "\r" in value or "\0" in value:
         raise build_export_error(name, "a carriage return", "a .env file")
-    if _REPLACED.search(value):
+    if _PYTHON_DOTENV_EXPANSION.search(value):
         hint = f"{_USE_RUN}; for Next.js, Vite and Bun, {_USE_EXPAND_FORMAT}"
         raise build_export_error(name, "${…}, which python-dotenv would expand", "a .env file", hint)
     quote = _choose_quote(value)
@@ -62,7 +62,7 @@ def _find_caveat(value: str) -> str | None:
         return f"shells and systemd will misread this value; {_USE_RUN}"
     return (
         f"Next.js, Vite and Bun will expand the $ in this value; for them, {_USE_EXPAND_FORMAT}"
-        if _EXPANDED.search(value)
+        if _JS_DOTENV_EXPANSION.search(value)
         else None
     )
 

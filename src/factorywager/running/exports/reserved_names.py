@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from ...model.ref import is_variable
+from ...model.ref import looks_like_variable
 
 
 def _words(text: str) -> frozenset[str]:
@@ -71,7 +71,7 @@ _PROMPT_TOOL_PREFIXES: Final = ("_", "BASH", "ZSH", "DIRENV_", "STARSHIP_", "POS
 
 def is_safe_at_prompt(name: str) -> bool:
     """Whether the hook may take this name from a dotenv file, which a pull can change without a new `fw allow`."""
-    return is_variable(name) and name not in _PROMPT_VARIABLES and not name.startswith(_PROMPT_TOOL_PREFIXES)
+    return looks_like_variable(name) and name not in _PROMPT_VARIABLES and not name.startswith(_PROMPT_TOOL_PREFIXES)
 
 
 def select_reserved(reader: str, names: Iterable[str]) -> list[str]:

@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from ...errors import CorruptError
-from ...formats.one_time import MIN_SEED_LENGTH, OneTimeCodes, find_seed_line, split_url
+from ...formats.one_time import MIN_SEED_LENGTH, Totp, find_seed_line, split_url
 from ...model.named_tuple import NamedTuple
 
 # A setup key alone looks like a password, so the secret's name must say what it is.
@@ -26,7 +26,7 @@ class ExportedSeed(NamedTuple):
         before, after: the text around the seed's line.
     """
 
-    codes: OneTimeCodes
+    codes: Totp
     url: str
     before: str = ""
     after: str = ""
@@ -51,17 +51,17 @@ def find_seed(name: str, value: str) -> ExportedSeed | None:
     if line is None and not _SEED_NAME.search(name):
         return None
     try:
-        codes = OneTimeCodes.read(value)
+        codes = Totp.parse(value)
     except CorruptError:
         return None
     if line is None:
-        return ExportedSeed(codes, codes.write_url("", name)) if len(codes.secret) >= MIN_SEED_LENGTH else None
+        return ExportedSeed(codes, codes.to_url("", name)) if len(codes.secret) >= MIN_SEED_LENGTH else None
     url = (line["url"] or "").strip()
     if not url.lower().startswith("otpauth:"):
         if len(codes.secret) < MIN_SEED_LENGTH:  # such as `totp: none`
             return None
-        url = codes.write_url("", name)
+        url = codes.to_url("", name)
     elif codes.steam or not _PORTABLE.fullmatch(url):
         parts = split_url(url)
-        url = codes.write_url(parts.issuer, parts.account or name)
+        url = codes.to_url(parts.issuer, parts.account or name)
     return ExportedSeed(codes, url, value[: line.start()], value[line.end() :])

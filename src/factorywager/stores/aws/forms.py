@@ -28,16 +28,16 @@ class FormClient:
 
     def __init__(self, client: HttpClient) -> None:
         self._client = client
-        self._quiet = Throttle()
+        self._throttle = Throttle()
 
     def request(
-        self, access: AwsAccess, parameters: Mapping[str, str], deadline: Deadline, *, repeats: bool
+        self, access: AwsAccess, parameters: Mapping[str, str], deadline: Deadline, *, is_idempotent: bool
     ) -> Flow[RestResponse]:
         """Send a request with retries. The response's body has the XML as ``text``, and AWS's time as ``now``.
 
         Args:
             parameters: the action and its parameters.
-            repeats: whether the request is idempotent. If not, it is retried only after throttling.
+            is_idempotent: whether the request is idempotent. If not, it is retried only after throttling.
 
         Raises:
             DeadlineError: AWS did not respond in time.
@@ -52,17 +52,17 @@ class FormClient:
             try:
                 reply: HttpResponse = yield request
             except (UnavailableError, DeadlineError) as error:
-                if not repeats or deadline.passed:
+                if not is_idempotent or deadline.passed:
                     raise
                 return RestResponse(0, "", {}, error)
             response = _parse_response(reply.status, reply.body.decode(errors="replace"))
-            response.body["now"] = reply.headers.now
+            response.body["now"] = reply.headers.server_time
             reply.body[:] = bytes(len(reply.body))
             return response._replace(
-                wait=reply.retry_after, final=not repeats and response.kind not in _THROTTLING_ERRORS
+                retry_after=reply.retry_after, final=not is_idempotent and response.kind not in _THROTTLING_ERRORS
             )
 
-        response, _ = yield from send_with_retries(send, deadline, _make_unavailable_error, self._quiet)
+        response, _ = yield from send_with_retries(send, deadline, _make_unavailable_error, self._throttle)
         return response
 
 

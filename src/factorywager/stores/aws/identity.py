@@ -48,9 +48,9 @@ class AwsService(NamedTuple):
     section: str
 
 
-SECRETS: Final = AwsService("secretsmanager", "secretsmanager", "secrets_manager")
-PARAMETERS: Final = AwsService("ssm", "AmazonSSM", "ssm")
-TOKENS: Final = AwsService("sts", "", "sts")
+SECRETS_MANAGER: Final = AwsService("secretsmanager", "secretsmanager", "secrets_manager")
+PARAMETER_STORE: Final = AwsService("ssm", "AmazonSSM", "ssm")
+STS: Final = AwsService("sts", "", "sts")
 
 
 class AwsAccess(NamedTuple):
@@ -88,7 +88,7 @@ class AwsIdentity:
     def __init__(self, profile: str, service: AwsService) -> None:
         self._profile = profile
         self._service = service
-        self.client = HttpClient(like_requests=True)
+        self.client = HttpClient(use_system_proxy=True)
         self._cached_login = CachedLogin("the AWS login", _LOGIN_TTL, self._log_in)
         self._roles: RoleSessions | None = None
         self.forget()
@@ -139,7 +139,7 @@ class AwsIdentity:
         return _add_mfa_serial(access, config) if self._profile else access  # else the key may be another user's
 
     def _build_access(self, login: AwsCredentials, region: str, config: AwsConfig) -> AwsAccess:
-        self.client.authorities = os.environ.get("AWS_CA_BUNDLE") or config.profile.get("ca_bundle")
+        self.client.ca_certs = os.environ.get("AWS_CA_BUNDLE") or config.profile.get("ca_bundle")
         fips, dualstack = (config.is_enabled(f"use_{each}_endpoint", os.environ) for each in ("fips", "dualstack"))
         url = parse_origin(
             config.endpoint(self._service.section, os.environ)

@@ -26,7 +26,7 @@ from ...flow import Deadline, Flow, Lock, blocking
 from ...flow.request import pause_deadlines
 from ...model import Ref, Secret
 from ...model.home import user_home
-from ...model.ref import AWS
+from ...model.ref import AWS_SESSIONS_SERVICE
 from ..provider import KeyPrompt
 from ..registry import open_user_store
 from ..store import PLAIN, Store, Terms
@@ -49,9 +49,9 @@ def ask_code(serial: str, terms: Terms) -> str:
         InteractionNotAllowedError: prompting is not possible.
         AuthenticationError: the answer is not six digits.
     """
-    if terms.interactive and KeyPrompt.ask_code is not None:
+    if terms.interactive and KeyPrompt.ask_mfa_code is not None:
         with suppress(InteractionNotAllowedError), pause_deadlines():
-            code = "".join(KeyPrompt.ask_code(serial).reveal().split())
+            code = "".join(KeyPrompt.ask_mfa_code(serial).reveal().split())
             if not re.fullmatch("[0-9]{6}", code):
                 raise AuthenticationError("invalid MFA code", hint="enter the six digits that your device shows")
             return code
@@ -111,7 +111,7 @@ class RoleSessions:
         if fingerprint is None:
             yield
             return
-        may_prompt = terms.interactive and KeyPrompt.ask_code is not None
+        may_prompt = terms.interactive and KeyPrompt.ask_mfa_code is not None
         with pause_deadlines() if may_prompt else nullcontext():
             _LOGIN_LOCK.acquire(Deadline(_PROMPT_TIMEOUT) if may_prompt else terms.deadline).perform()
         try:
@@ -164,7 +164,7 @@ class RoleSessions:
         }
         value = Secret(json.dumps({"Credentials": self._known[name]}))
         try:
-            self._use_store(lambda store: store.set(Ref(AWS, name), value, self._terms, PLAIN))
+            self._use_store(lambda store: store.set(Ref(AWS_SESSIONS_SERVICE, name), value, self._terms, PLAIN))
         except FactoryWagerError as error:
             warn(f"cannot cache the AWS session, so the next command will ask again: {error.message}", FallbackWarning)
         finally:
@@ -184,7 +184,7 @@ class RoleSessions:
 
     def _load(self, name: str) -> _Credentials | None:
         with suppress(FactoryWagerError):  # `__setitem__` reports a store that cannot be used
-            value = self._use_store(lambda store: store.get(Ref(AWS, name), self._terms))
+            value = self._use_store(lambda store: store.get(Ref(AWS_SESSIONS_SERVICE, name), self._terms))
             if value is not None:
                 try:
                     return _parse_session(value.reveal())
@@ -193,7 +193,7 @@ class RoleSessions:
         return None
 
     def _delete(self, name: str) -> None:
-        self._use_store(lambda store: store.delete(Ref(AWS, name), self._terms))
+        self._use_store(lambda store: store.delete(Ref(AWS_SESSIONS_SERVICE, name), self._terms))
 
     def _use_store(self, action: Callable[[Store], Flow[T]]) -> T:
         with closing(open_user_store()) as choice:

@@ -15,7 +15,7 @@ from ..abilities import Diagnosis, revised
 from ..remote import RestoreByRewriteMixin
 from ..rest import RestResponse
 from ..store import PLAIN, Options, Terms
-from .identity import PARAMETERS
+from .identity import PARAMETER_STORE
 from .parameter_names import decode_ref, encode_parameter_name, encode_path, has_reference, is_valid_name
 from .session import AwsSession
 
@@ -51,7 +51,7 @@ class ParameterStore(RestoreByRewriteMixin):
 
     def __init__(self, profile: str = "") -> None:
         self._profile = profile
-        self._session = AwsSession(profile, PARAMETERS, STORE)
+        self._session = AwsSession(profile, PARAMETER_STORE, STORE)
 
     def where(self) -> str | None:
         return self._session.identity.where()

@@ -12,7 +12,7 @@ from ...errors import StoreError
 from ...flow import Flow
 from ..rest import RestClient, RestResponse
 from ..store import Terms
-from .identity import SECRETS, AwsIdentity, AwsService
+from .identity import SECRETS_MANAGER, AwsIdentity, AwsService
 from .responses import EXPIRED_SESSION_ERRORS, parse_response
 from .translate import STORE, translate
 
@@ -29,7 +29,7 @@ class AwsSession:
         store: as errors name it.
     """
 
-    def __init__(self, profile: str, service: AwsService = SECRETS, store: str = STORE) -> None:
+    def __init__(self, profile: str, service: AwsService = SECRETS_MANAGER, store: str = STORE) -> None:
         self.identity = AwsIdentity(profile, service)
         self._service = service
         self._store = store

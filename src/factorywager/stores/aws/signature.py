@@ -13,7 +13,7 @@ from typing import Final
 
 from ...model.named_tuple import NamedTuple
 
-FORM: Final = "application/x-www-form-urlencoded; charset=utf-8"
+FORM_CONTENT_TYPE: Final = "application/x-www-form-urlencoded; charset=utf-8"
 
 
 class AwsCredentials(NamedTuple):
@@ -42,7 +42,7 @@ def sign_headers(
         now: in UTC. AWS rejects a request that is five minutes old.
     """
     timestamp = now.strftime("%Y%m%dT%H%M%SZ")
-    content_type = FORM if action is None else "application/x-amz-json-1.1"
+    content_type = FORM_CONTENT_TYPE if action is None else "application/x-amz-json-1.1"
     headers = {"content-type": content_type, "host": host, "x-amz-date": timestamp}
     if login.token is not None:
         headers["x-amz-security-token"] = login.token

@@ -21,7 +21,7 @@ from ...flow import Flow
 from ...model import Info, Ref, Secret
 from ...model.utf8 import is_text
 from ..abilities import Diagnosis, revised
-from ..remote import ConcurrentBulkMixin, LatestVersions, back_off, map_names
+from ..remote import ConcurrentBulkMixin, LatestVersions, back_off, request_each
 from ..rest import RestResponse
 from ..store import Options, Terms
 from .names import MAX_NAME_LENGTH, decode_ref, encode_secret_name, list_name_spellings, list_prefix_spellings
@@ -180,7 +180,9 @@ class AwsStore(ConcurrentBulkMixin):
                 if failed.get(secret) != "ResourceNotFoundException" or self._latest.get(Ref(service, wanted[secret]))
             ]
             names = [name for name in rest if name not in found]
-            singles = yield from map_names(names, lambda name: self.get(Ref(service, name), terms), terms, reads=True)
+            singles = yield from request_each(
+                names, lambda name: self.get(Ref(service, name), terms), terms, is_read_only=True
+            )
             found.update((name, value) for name, value in singles.items() if value is not None)
         return found
 

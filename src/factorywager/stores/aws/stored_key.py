@@ -14,7 +14,7 @@ from ...errors import CorruptError
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
 
-HINT: Final = (
+KEY_FORMAT_HINT: Final = (
     "store the output of `aws configure export-credentials`, or the two lines aws_access_key_id=… and "
     "aws_secret_access_key=…"
 )
@@ -67,7 +67,7 @@ def parse_stored_key(value: Secret) -> StoredKey:
     found = dict(pairs)
     key, secret = found.get("AccessKeyId", ""), found.get("SecretAccessKey", "")
     if not _KEY.fullmatch(key) or not _SECRET.fullmatch(secret):
-        raise CorruptError("the value is not an AWS access key", hint=HINT)
+        raise CorruptError("the value is not an AWS access key", hint=KEY_FORMAT_HINT)
     if len({text for name, text in pairs if name == "AccessKeyId"}) > 1:
         raise CorruptError(
             "the value contains more than one AWS access key", hint="store each access key as a separate secret"

@@ -28,7 +28,7 @@ class AzureIdentity:
     def __init__(self, vault: str) -> None:
         self._vault = vault
         self._cached_login = CachedLogin("the Azure login", MIN_TOKEN_LIFETIME, self._log_in)
-        self.client = HttpClient(like_requests=True)
+        self.client = HttpClient(use_system_proxy=True)
         self._login = AzureLogin(self.client)
         self._throttle = Throttle()
         self.forget()

@@ -24,7 +24,7 @@ from .translate import STORE, translate
 MIN_TOKEN_LIFETIME: Final = 300.0
 """Seconds for which a token is valid at least: ``az`` gives none that has less than five minutes left."""
 
-_LOGIN: Final = "https://login.microsoftonline.com"
+_DEFAULT_AUTHORITY_HOST: Final = "https://login.microsoftonline.com"
 _PRINCIPAL: Final = ("AZURE_TENANT_ID", "AZURE_CLIENT_ID", "AZURE_CLIENT_SECRET")
 _CODE: Final = re.compile(r"\bAADSTS[0-9]+\b")
 
@@ -44,19 +44,21 @@ class LoginRejection(NamedTuple):
     """The reason why there is no token.
 
     Attributes:
-        what: a sentence.
+        message: a sentence.
         kind: OAuth's name for the error (RFC 6749 §5.2), if a service principal is refused.
         code: Azure's own: ``AADSTS500011``; empty if it names none.
     """
 
-    what: str
+    message: str
     kind: str = ""
     code: str = ""
 
 
 def make_login_error(rejection: LoginRejection) -> AuthenticationError:
     hint = "run `az login`, or check the service principal's credentials"
-    return AuthenticationError(rejection.what, hint=hint, store=STORE, native=rejection.code or rejection.kind or None)
+    return AuthenticationError(
+        rejection.message, hint=hint, store=STORE, native=rejection.code or rejection.kind or None
+    )
 
 
 class AzureLogin:
@@ -106,7 +108,7 @@ class AzureLogin:
     ) -> Flow[AzureToken]:
         """OAuth 2.0's client credentials (RFC 6749 §4.4)."""
         host = parse_origin(
-            self._environment.get("AZURE_AUTHORITY_HOST") or _LOGIN,
+            self._environment.get("AZURE_AUTHORITY_HOST") or _DEFAULT_AUTHORITY_HOST,
             443,
             "AZURE_AUTHORITY_HOST",
             "expected https://HOST",
@@ -130,7 +132,9 @@ class AzureLogin:
             codes = response.body.get("error_codes")
             code = f"AADSTS{codes[0]}" if isinstance(codes, list) and codes and isinstance(codes[0], int) else ""
             raise self._error(
-                LoginRejection("Azure rejected the credentials for AZURE_CLIENT_ID", response.rejection or "", code)
+                LoginRejection(
+                    "Azure rejected the credentials for AZURE_CLIENT_ID", response.login_rejection_code or "", code
+                )
             )
         lifetime = response.body.get("expires_in")
         return AzureToken(

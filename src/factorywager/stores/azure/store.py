@@ -117,7 +117,7 @@ class AzureStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        return self._infos(map(decode_ref, (yield from self._list_enabled(terms))), service)
+        return self._build_infos(map(decode_ref, (yield from self._list_enabled(terms))), service)
 
     # --- history ------------------------------------------------------------------------------
 

@@ -50,13 +50,13 @@ class StoreCommands(NamedTuple):
     line: str
 
     @property
-    def knows_services(self) -> bool:
+    def has_services(self) -> bool:
         """Whether entry names include the service. If not, every service has the same entries."""
         return "{service}" in self.entry
 
     def format_entry(self, ref: Ref) -> str | None:
         """The program's name for an entry; ``None`` if it would name another entry, an option, or a place outside."""
-        if not all(_is_safe_name(text) for text in (ref if self.knows_services else ref[1:])):
+        if not all(_is_safe_name(text) for text in (ref if self.has_services else ref[1:])):
             return None
         name = _fill_template(self.entry, {"service": ref.service, "name": ref.name})
         return name if _match_template(self.entry, name, ref.service) == ref else None

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ArgumentValueError
 from ...model.home import config_directory
-from ...system.files.reading import FileKind, read_owned
-from ..provider import NAMES
+from ...system.files.reading import FileKind, read_trusted_file
+from ..provider import BUILT_IN_NAMES
 from .config import StoreCommands, parse_store_commands
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def load_command_providers() -> dict[str, CommandProvider]:
     """
     directory = config_directory()
     path = f"{directory}{os.sep}{FILE}"
-    raw = None if directory is None else read_owned(path, _MAX_FILE_SIZE + 1)
+    raw = None if directory is None else read_trusted_file(path, _MAX_FILE_SIZE + 1)
     if raw is None:
         return {}
     FileKind(FILE, _MAX_FILE_SIZE).check_size(path, len(raw))
@@ -66,7 +66,7 @@ def load_command_providers() -> dict[str, CommandProvider]:
         raise ArgumentValueError(
             f"{path} is not valid TOML: {what}", hint="see docs/stores/command.md for examples"
         ) from None
-    if taken := tables.keys() & NAMES:
+    if taken := tables.keys() & BUILT_IN_NAMES:
         raise ArgumentValueError(
             f"{path} defines a store with a built-in name: {min(taken)}", hint="give your store a different name"
         )

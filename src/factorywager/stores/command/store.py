@@ -40,7 +40,7 @@ class CommandStore:
             return None
         done = yield from self._run(self._commands.argv(self._commands.get, ref, entry), terms)
         is_tree = None if done is None else _is_folder_tree(done.output, entry)
-        if is_tree is not None and not (yield from self._is_listed(ref, terms, unless=not is_tree)):
+        if is_tree is not None and not (yield from self._is_listed(ref, terms, default=not is_tree)):
             return None  # `pass show` prints what is in a folder
         # strip the trailing newline, which programs print and `set` also writes
         return None if done is None else Secret(done.output[slice(*find_value_span(done.output, len(done.output)))])
@@ -59,17 +59,17 @@ class CommandStore:
             return False
         argv = self._build_write_command("delete", self._commands.delete, ref)
         # `pass rm` succeeds for a folder, too, and deletes nothing
-        if not (yield from self._is_listed(ref, terms, unless=True)) and (yield from self.get(ref, terms)) is None:
+        if not (yield from self._is_listed(ref, terms, default=True)) and (yield from self.get(ref, terms)) is None:
             return False
         return (yield from self._run(argv, terms)) is not None
 
     def close(self) -> None:
         """Nothing stays open."""
 
-    def _is_listed(self, ref: Ref, terms: Terms, *, unless: bool) -> Flow[bool]:
+    def _is_listed(self, ref: Ref, terms: Terms, *, default: bool) -> Flow[bool]:
         """Return whether the program lists an entry, or ``unless`` if it has no ``list`` command."""
         if self._commands.list is None:
-            return unless
+            return default
         lines = yield from self._read_list(terms)
         return any(self._commands.parse_list_line(line, ref.service) == ref for line in lines)
 

@@ -42,7 +42,7 @@ class ConjurIdentity:
 
     def __init__(self) -> None:
         authorities = os.environ.get("CONJUR_CERT_FILE") or os.environ.get("CONJUR_SSL_CERTIFICATE")
-        self.client = HttpClient(authorities=authorities or None)
+        self.client = HttpClient(ca_certs=authorities or None)
         self._throttle = Throttle()
         self._cached_login = CachedLogin("the Conjur login", _LOGIN_TTL, self._log_in)
 
@@ -87,7 +87,7 @@ class ConjurIdentity:
         if not response.ok:
             hint = "check CONJUR_ACCOUNT, CONJUR_AUTHN_LOGIN and CONJUR_AUTHN_API_KEY"
             raise AuthenticationError(
-                "Conjur rejected your credentials", hint=hint, store=STORE, native=response.rejection
+                "Conjur rejected your credentials", hint=hint, store=STORE, native=response.login_rejection_code
             )
         return ConjurToken(base64.b64encode(response.body[RAW]).decode(), url)
 

@@ -91,7 +91,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             page = _parse_document(response, builtins.list)
             size = size or len(page)
             if not page:  # a server may give fewer than it was asked for
-                return self._infos(refs, service)
+                return self._build_infos(refs, service)
             refs.update(decode_ref(each["id"].split(":", 2)[2]) for each in page if each.get("secrets"))
             offset += len(page)
 

@@ -53,7 +53,7 @@ class Credential(ctypes.Structure):
         """The time of the last write, in units of 100 ns since 1601, UTC."""
         return int(self.written_high) << 32 | int(self.written_low)
 
-    def take(self) -> LockedBuffer:
+    def take_blob(self) -> LockedBuffer:
         """The blob, moved to locked memory; it is zeroed here."""
         buffer = LockedBuffer(self.blob_size)
         if self.blob_size:

@@ -8,7 +8,7 @@ from ...errors import ConflictError, CorruptError, TooLongError
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from .advapi import GENERIC, MAX_BLOB_SIZE, MAX_TARGET_LENGTH, MAX_USER_LENGTH, Credential
-from .translate import SEALED_HINT, STORE
+from .translate import STORE, USE_VAULT_HINT
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -84,7 +84,7 @@ def take_value(credential: Credential) -> Secret:
     Raises:
         CorruptError: another program wrote it as UTF-16.
     """
-    blob = credential.take()
+    blob = credential.take_blob()
     if credential.comment == KEYRING_COMMENT or _has_nul(blob):
         blob.wipe()
         raise CorruptError(
@@ -103,7 +103,9 @@ def check_length(view: memoryview) -> None:
     """
     if len(view) > MAX_BLOB_SIZE:
         raise TooLongError(
-            f"value too long: Credential Manager allows at most {MAX_BLOB_SIZE:,} bytes", hint=SEALED_HINT, store=STORE
+            f"value too long: Credential Manager allows at most {MAX_BLOB_SIZE:,} bytes",
+            hint=USE_VAULT_HINT,
+            store=STORE,
         )
 
 

@@ -65,7 +65,7 @@ def read_foreign(wanted: Foreign) -> Secret | None:
     with advapi.read(wanted.handle) as credential:
         if credential is None or recognize_entry(credential) != wanted[:3]:
             return None
-        blob = credential.take()
+        blob = credential.take_blob()
     if wanted.writer == "go-keyring":
         return Secret.adopt(blob)
     try:

@@ -24,7 +24,7 @@ STORE: Final = "credential-manager"
 
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
-SEALED_HINT: Final = (
+USE_VAULT_HINT: Final = (
     "use the vault, which has no such limit: create it with `fw store init --mode sealed`, then "
     "select it (FACTORYWAGER_STORE=vault)"
 )
@@ -76,9 +76,9 @@ _ERROR_SPECS: Final[dict[int, _ErrorSpec]] = {
         "log in locally or through Remote Desktop, or use the vault (FACTORYWAGER_STORE=vault)",
     ),
     # RPC_X_BAD_STUB_DATA: a member is longer than wincred.h allows, such as a blob of more than 2,560 bytes
-    1783: _ErrorSpec(TooLongError, "value or name too long for Credential Manager", SEALED_HINT),
-    111: _ErrorSpec(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_BUFFER_OVERFLOW
-    206: _ErrorSpec(TooLongError, "name too long for Credential Manager", SEALED_HINT),  # ERROR_FILENAME_EXCED_RANGE
+    1783: _ErrorSpec(TooLongError, "value or name too long for Credential Manager", USE_VAULT_HINT),
+    111: _ErrorSpec(TooLongError, "name too long for Credential Manager", USE_VAULT_HINT),  # ERROR_BUFFER_OVERFLOW
+    206: _ErrorSpec(TooLongError, "name too long for Credential Manager", USE_VAULT_HINT),  # ERROR_FILENAME_EXCED_RANGE
     5: _DENIED,  # ERROR_ACCESS_DENIED
     1260: _DENIED,  # ERROR_ACCESS_DISABLED_BY_POLICY
     1314: _DENIED,  # ERROR_PRIVILEGE_NOT_HELD

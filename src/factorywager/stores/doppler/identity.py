@@ -53,7 +53,7 @@ class DopplerIdentity:
             raise UnavailableError("no Doppler project and config are specified", hint=hint, store=STORE)
         return BearerAccess(token, f"{self._url()}/v3/configs/config")
 
-    def config(self) -> dict[str, str]:
+    def config_params(self) -> dict[str, str]:
         """The parameters of each request that name the config."""
         return {
             key: name for key, name in zip(("project", "config"), self._find_project_and_config(), strict=True) if name

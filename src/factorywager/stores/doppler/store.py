@@ -21,7 +21,7 @@ from .identity import DopplerIdentity
 from .names import decode_ref, encode_secret_name
 from .translate import STORE, parse_response, translate
 
-_STATIC: Final = {"include_dynamic_secrets": "false"}  # reading a dynamic secret would create it
+_NO_DYNAMIC_SECRETS: Final = {"include_dynamic_secrets": "false"}  # reading a dynamic secret would create it
 
 
 class DopplerStore(RestStore, BatchWriteMixin):
@@ -49,7 +49,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        return self._infos(map(decode_ref, (yield from self._names(terms))), service)
+        return self._build_infos(map(decode_ref, (yield from self._names(terms))), service)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         """One request, for the whole config."""
@@ -121,11 +121,11 @@ class DopplerStore(RestStore, BatchWriteMixin):
     # --- the service --------------------------------------------------------------------------
 
     def _names(self, terms: Terms) -> Flow[builtins.list[str]]:
-        response = yield from self._request("GET", "/secrets/names", terms, _STATIC)
+        response = yield from self._request("GET", "/secrets/names", terms, _NO_DYNAMIC_SECRETS)
         return response.body.get("names") or []
 
     def _values(self, terms: Terms, query: Mapping[str, str] | None = None) -> Flow[dict[str, dict[str, Any]]]:
-        response = yield from self._request("GET", "/secrets", terms, {**_STATIC, **(query or {})})
+        response = yield from self._request("GET", "/secrets", terms, {**_NO_DYNAMIC_SECRETS, **(query or {})})
         return response.body.get("secrets") or {}
 
     def _change(self, secrets: Mapping[str, str | None], terms: Terms) -> Flow[Mapping[str, Mapping[str, Any]]]:
@@ -147,7 +147,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
         return response
 
     def _path(self, path: str, query: Mapping[str, str] | None = None) -> str:
-        return f"{path}?{urlencode({**self._identity.config(), **(query or {})})}"
+        return f"{path}?{urlencode({**self._identity.config_params(), **(query or {})})}"
 
 
 def _extract_value(entry: Mapping[str, Any] | None) -> Secret | None:

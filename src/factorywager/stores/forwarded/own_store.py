@@ -8,20 +8,20 @@ from __future__ import annotations
 
 import os
 
-from ...model.settings import FORWARDED, STORE, Settings
+from ...model.settings import FORWARDED_STORE, STORE, Settings
 from ..default_store import list_used_stores
 from ..provider import AUTO
 
 
-def find_own_store(settings: Settings, *, create: bool = False) -> str | None:
+def find_local_store(settings: Settings, *, create: bool = False) -> str | None:
     """Return the value of ``--store`` for this machine's store, if the socket hides one. Opens no store.
 
     Args:
         create: whether a machine that has never used a store gets its default one.
     """
-    if settings.find(STORE) != (FORWARDED, "environment"):
+    if settings.find(STORE) != (FORWARDED_STORE, "environment"):
         return None
     named = os.environ.get(STORE.variable, AUTO)
-    if named not in ("", AUTO, FORWARDED):
+    if named not in ("", AUTO, FORWARDED_STORE):
         return named
     return AUTO if create or list_used_stores(settings) else None

@@ -21,7 +21,7 @@ VERSION: Final = 1
 MAX_REQUEST: Final = 1 << 20  # bytes
 MAX_RESPONSE: Final = 1 << 25
 
-VARIABLES: Final = "variables:"  # the prefix of the services that hold a project's resolved variables
+VARIABLES_PREFIX: Final = "variables:"  # the prefix of the services that hold a project's resolved variables
 
 
 class VersionError(ValueError):
@@ -30,7 +30,7 @@ class VersionError(ValueError):
 
 def format_variables_service(services: Sequence[str]) -> str:
     """Return the service that holds the variables of a project with these services, which include its profiles."""
-    return VARIABLES + ",".join(services)
+    return VARIABLES_PREFIX + ",".join(services)
 
 
 def encode_message(fields: Mapping[str, object]) -> bytes:

@@ -15,15 +15,15 @@ from ...flow import Deadline, Flow, Work
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
 from ...model.ref import is_reserved
-from ...model.settings import FORWARDED, SOCKET
+from ...model.settings import FORWARDED_STORE, SOCKET
 from ...system.sockets import dial_unix
 from ..store import Options, Terms
 from .protocol import MAX_REQUEST, MAX_RESPONSE, VersionError, decode_message, encode_message
 
 T = TypeVar("T")
 
-_SILENT: Final = "the machine that forwards the secrets did not respond"
-_RECONNECT: Final = (
+_NO_RESPONSE_MESSAGE: Final = "the machine that forwards the secrets did not respond"
+_RECONNECT_HINT: Final = (
     f"run `fw project ssh` or `fw project forward` again, and in tmux or screen, copy the new {SOCKET.variable} into "
     f"this shell; to "
     f"use this machine's own store, unset it"
@@ -33,7 +33,7 @@ _RECONNECT: Final = (
 class ForwardedStore:
     """The secrets that `fw project ssh` or `forward` serves. Every operation is one request on a new connection."""
 
-    name = FORWARDED
+    name = FORWARDED_STORE
 
     def __init__(self, path: str | None) -> None:
         self._path = path
@@ -57,7 +57,9 @@ class ForwardedStore:
         pass
 
     def _request(self, request: Mapping[str, object], parse: Callable[[dict[str, Any]], T], terms: Terms) -> Flow[T]:
-        line = yield Work(lambda: self._exchange(encode_message(request), terms.deadline), terms.deadline, _SILENT)
+        line = yield Work(
+            lambda: self._exchange(encode_message(request), terms.deadline), terms.deadline, _NO_RESPONSE_MESSAGE
+        )
         try:
             response = decode_message(line)
             if "error" in response:
@@ -69,7 +71,7 @@ class ForwardedStore:
                 hint="install the same version of FactoryWager on both sides",
             ) from None
         except (ValueError, KeyError, TypeError, AttributeError):
-            raise CorruptError(f"invalid response from the socket in {SOCKET.variable}", hint=_RECONNECT) from None
+            raise CorruptError(f"invalid response from the socket in {SOCKET.variable}", hint=_RECONNECT_HINT) from None
 
     def _exchange(self, request: bytes, deadline: Deadline) -> bytes:
         if len(request) > MAX_REQUEST:
@@ -79,7 +81,7 @@ class ForwardedStore:
                 connection.sendall(request)
                 line = reader.readline(MAX_RESPONSE)
         except TimeoutError:
-            raise deadline.error(_SILENT, hint="check whether the connection is still up") from None
+            raise deadline.error(_NO_RESPONSE_MESSAGE, hint="check whether the connection is still up") from None
         except PermissionError:
             raise AccessDeniedError(
                 f"no permission to use {self._path}", hint="run this command as the user who owns that socket"
@@ -88,13 +90,13 @@ class ForwardedStore:
             line = b""
         except OSError as error:
             raise UnavailableError.for_now(
-                f"cannot connect to {self._path}: {error.strerror}", hint=_RECONNECT
+                f"cannot connect to {self._path}: {error.strerror}", hint=_RECONNECT_HINT
             ) from None
         if len(line) == MAX_RESPONSE:
             raise TooLongError(f"the response exceeds {MAX_RESPONSE:,} bytes", hint="read fewer secrets at once")
         if not line.endswith(b"\n"):
             raise UnavailableError.for_now(
-                f"the connection that forwarded the secrets has ended (socket: {self._path})", hint=_RECONNECT
+                f"the connection that forwarded the secrets has ended (socket: {self._path})", hint=_RECONNECT_HINT
             )
         return line
 
@@ -110,7 +112,7 @@ class ForwardedStore:
         path = os.path.abspath(self._path)
         is_public = os.stat(os.path.dirname(path)).st_mode & stat.S_IWOTH
         if is_public and os.lstat(path).st_uid not in (0, os.geteuid()):
-            raise AccessDeniedError(f"{path} belongs to another user", hint=_RECONNECT)
+            raise AccessDeniedError(f"{path} belongs to another user", hint=_RECONNECT_HINT)
         return self._path
 
     def list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
@@ -140,7 +142,7 @@ def _parse_values(response: dict[str, Any]) -> dict[str, Secret]:
 
 def _parse_entries(response: dict[str, Any]) -> list[Info]:
     return [
-        Info(str(each["service"]), str(each["name"]), FORWARDED, expires=_parse_time(each["expires"]))
+        Info(str(each["service"]), str(each["name"]), FORWARDED_STORE, expires=_parse_time(each["expires"]))
         for each in response["entries"]
     ]
 

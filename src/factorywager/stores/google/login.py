@@ -49,7 +49,7 @@ class GoogleLogin:
     def __init__(self, environment: Mapping[str, str] = os.environ) -> None:
         self._environment = environment
         authorities = environment.get("CLOUDSDK_CORE_CUSTOM_CA_CERTS_FILE") or None
-        self.client = HttpClient(authorities=authorities, like_requests=True)
+        self.client = HttpClient(ca_certs=authorities, use_system_proxy=True)
         self.forget()
 
     def forget(self) -> None:

@@ -18,14 +18,14 @@ ROOT_SERVICE: Final = "/"
 MAX_NAME_LENGTH: Final = 255
 """Characters of an identifier."""
 
-_SLASH: Final = "--"
+_SEPARATOR: Final = "--"
 _UNSAFE: Final = re.compile("(?:[^A-Za-z0-9_-]|^-|-(?![A-Za-z0-9]))+")
 _ESCAPE: Final = re.compile("-_((?:[0-9A-F]{2})+)_")
 
 
 def encode_prefix(service: str) -> str:
     """The beginning of the identifiers of a service's secrets."""
-    return "" if service == ROOT_SERVICE else _escape(service) + _SLASH
+    return "" if service == ROOT_SERVICE else _escape(service) + _SEPARATOR
 
 
 def encode_secret_name(ref: Ref) -> str:
@@ -35,7 +35,7 @@ def encode_secret_name(ref: Ref) -> str:
 
 def decode_ref(secret: str) -> Ref | None:
     """Return the `Ref` for a secret's identifier, or ``None`` if `encode_secret_name` never produces it."""
-    service, slash, name = secret.partition(_SLASH)
+    service, slash, name = secret.partition(_SEPARATOR)
     try:
         ref = Ref(_unescape(service), _unescape(name)) if slash else Ref(ROOT_SERVICE, _unescape(secret))
     except UnicodeDecodeError:

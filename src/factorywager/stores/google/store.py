@@ -19,7 +19,7 @@ from ...model import Info, Ref, Secret
 from ...model.info import Version
 from ...model.named_tuple import NamedTuple
 from ..abilities import revised
-from ..remote import ConcurrentBulkMixin, LatestVersions, RestoreByRewriteMixin, back_off, map_names
+from ..remote import ConcurrentBulkMixin, LatestVersions, RestoreByRewriteMixin, back_off, request_each
 from ..rest import RestClient, RestResponse, RestStore
 from ..store import PLAIN, Options, Terms
 from .identity import GoogleIdentity
@@ -41,7 +41,7 @@ class _SecretVersion(NamedTuple):
     created: str
 
     @property
-    def state(self) -> str:
+    def revision(self) -> str:
         return f"{self.number}@{self.created}"
 
 
@@ -136,7 +136,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         for ref in self._latest.list_missing(service, found):
             if (yield from self._read_revision(ref, terms)) is not None:
                 found.add(ref)
-        return self._infos(found, service)
+        return self._build_infos(found, service)
 
     # --- history ------------------------------------------------------------------------------
 
@@ -164,8 +164,8 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         names = [info.name for info in (yield from self.list(service, terms))]
-        states = yield from map_names(
-            names, lambda name: self._read_revision(Ref(service, name), terms), terms, reads=True
+        states = yield from request_each(
+            names, lambda name: self._read_revision(Ref(service, name), terms), terms, is_read_only=True
         )
         return {name: state for name, state in states.items() if state is not None}
 
@@ -206,7 +206,7 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             response = yield from self._request("POST", path, terms, {"permissions": [permission]})
             return response.ok and permission not in response.body.get("permissions", ())
 
-        found = yield from map_names(names, is_refused, terms, reads=True)
+        found = yield from request_each(names, is_refused, terms, is_read_only=True)
         return {name for name, refused in found.items() if refused}
 
     def _read_revision(self, ref: Ref, terms: Terms) -> Flow[str | None]:
@@ -215,8 +215,8 @@ class GoogleStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         if (yield from self._find_newer_version(ref, response, terms)) is not None and (
             written := self._latest.get(ref)
         ) is not None:
-            return written.state
-        return _parse_version(response).state if response.body.get("state") == "ENABLED" else None
+            return written.revision
+        return _parse_version(response).revision if response.body.get("state") == "ENABLED" else None
 
     # --- the service --------------------------------------------------------------------------
 

@@ -43,7 +43,7 @@ class InfisicalIdentity:
 
     def where(self) -> str:
         """See `abilities.Remote`."""
-        folder = self.folder()
+        folder = self.folder_params()
         return f"{self._url()}/{folder['projectId']}/{folder['environment']}{folder['secretPath']}"
 
     def access(self, terms: Terms) -> Flow[RestAccess]:
@@ -54,7 +54,7 @@ class InfisicalIdentity:
         """
         return (yield from self._cached_login.get(terms))
 
-    def folder(self) -> dict[str, str]:
+    def folder_params(self) -> dict[str, str]:
         """The parameters of each request that name the folder.
 
         Raises:
@@ -95,7 +95,8 @@ class InfisicalIdentity:
         found = response.body.get("accessToken")
         if not isinstance(found, str):
             raise _make_login_error(
-                "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID", response.rejection
+                "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID",
+                response.login_rejection_code,
             )
         return found
 

@@ -18,13 +18,15 @@ from ..abilities import revised
 from ..google.names import decode_ref, encode_secret_name  # Infisical allows these names, too
 from ..interpolation import find_infisical_references as references
 from ..interpolation import has_doppler_reference
-from ..remote import BatchWriteMixin, find_ignored_writes, map_names
+from ..remote import BatchWriteMixin, find_ignored_writes, request_each
 from ..rest import RestClient, RestResponse, RestStore
 from ..store import PLAIN, Terms
 from .identity import InfisicalIdentity
 from .translate import NO_ROUTE, STORE, make_hidden_value_error, parse_response, translate
 
-_TRIMMED: Final = "\t\n\v\f\r \xa0\u1680\u2028\u2029\u202f\u205f\u3000\ufeff" + "".join(map(chr, range(0x2000, 0x200B)))
+_TRIMMED_WHITESPACE: Final = "\t\n\v\f\r \xa0\u1680\u2028\u2029\u202f\u205f\u3000\ufeff" + "".join(
+    map(chr, range(0x2000, 0x200B))
+)
 _V3_PARAMETER_NAMES: Final = {"projectId": "workspaceId", "includeImports": "include_imports"}
 _RAW_VALUES: Final = {"expandSecretReferences": "false"}
 _EXPANDED_VALUES: Final = {"expandSecretReferences": "true"}
@@ -63,7 +65,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        return self._infos(map(decode_ref, (yield from self._entries(_NAMES_ONLY, terms))), service)
+        return self._build_infos(map(decode_ref, (yield from self._entries(_NAMES_ONLY, terms))), service)
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         """One request for the whole folder, and another one if values refer to others.
@@ -84,7 +86,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
                 found.unreadable[name] = error
                 return None
 
-        values = yield from map_names(names, read_one, terms, reads=True)
+        values = yield from request_each(names, read_one, terms, is_read_only=True)
         found.update((name, value) for name, value in values.items() if value is not None)
         return found
 
@@ -207,7 +209,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         return response
 
     def _request(self, method: str, path: str, params: Mapping[str, Any], terms: Terms) -> Flow[RestResponse]:
-        parameters = {**self._identity.folder(), **params}
+        parameters = {**self._identity.folder_params(), **params}
         if self._has_version_4:
             response = yield from self._send(method, f"/v4/secrets{path}", parameters, terms)
             if response.kind != NO_ROUTE:
@@ -248,7 +250,7 @@ def _check_round_trip(text: str, existing: Container[str]) -> None:
             "the value contains ${NAME}, which Infisical treats as a reference to another secret",
             hint="use `infisical secrets set` to create a reference; to keep the text literally, use another store",
         )
-    if text.strip(_TRIMMED) + "\n" * text.endswith("\n") != text:
+    if text.strip(_TRIMMED_WHITESPACE) + "\n" * text.endswith("\n") != text:
         raise ArgumentValueError(
             "Infisical would strip the whitespace around this value (it keeps only one trailing newline)",
             hint="remove the whitespace, or encode the value, for example with base64",

@@ -33,12 +33,12 @@ class DefaultKeychain(NamedTuple):
     """The keychain that new entries go to.
 
     Attributes:
-        listed: whether programs look for entries there: it is in the user's search list.
+        is_in_search_list: whether programs look for entries there: it is in the user's search list.
     """
 
     path: str
     unlocked: bool
-    listed: bool
+    is_in_search_list: bool
 
 
 class ProgramSignature(NamedTuple):
@@ -113,7 +113,7 @@ def _keychain_finding(frameworks: Frameworks) -> Diagnosis:
     keychain = find_default_keychain(frameworks)
     if not keychain.unlocked:
         return Diagnosis("note", "default keychain", f"{keychain.path} is locked", ERROR_SPECS[-25308].hint)
-    if not keychain.listed:
+    if not keychain.is_in_search_list:
         return Diagnosis("note", "default keychain", f"{keychain.path} is not in the search list", _LIST_HINT)
     return Diagnosis("ok", "default keychain", f"{keychain.path} is unlocked")
 

@@ -53,7 +53,7 @@ class KeychainItems:
             data = self._find(
                 pool, self._build_query(pool, ref.service, ref.name), "kSecReturnData", "kSecMatchLimitOne"
             )
-            return None if data is None else pool.secret(data)
+            return None if data is None else pool.take_secret(data)
 
     def exists(self, ref: Ref) -> bool:
         """Whether there is such an entry.  It needs no dialog, because it reads attributes only."""
@@ -73,10 +73,10 @@ class KeychainItems:
             check_status(sec.SecKeychainCopyDefault(byref(default)))
             check_status(sec.SecKeychainGetStatus(pool.own(default.value), byref(c_uint32())))
             attributes = self._build_query(pool, ref.service, ref.name)
-            attributes[constant("kSecValueData")] = pool.data(value)
+            attributes[constant("kSecValueData")] = pool.create_data(value)
             if unrestricted:
                 attributes[constant("kSecAttrAccess")] = _create_unrestricted_access(pool, self._frameworks, ref)
-            return self._check_status(sec.SecItemAdd(pool.dictionary(attributes), None), unless=DUPLICATE_ITEM)
+            return self._check_status(sec.SecItemAdd(pool.create_dictionary(attributes), None), unless=DUPLICATE_ITEM)
 
     def update(self, ref: Ref, value: Secret) -> bool:
         """Replace the value that `get` reads.
@@ -86,11 +86,11 @@ class KeychainItems:
             that a new one will hide.
         """
         with ReleasePool(self._frameworks) as pool:
-            changes = pool.dictionary({self._frameworks.constant("kSecValueData"): pool.data(value)})
+            changes = pool.create_dictionary({self._frameworks.constant("kSecValueData"): pool.create_data(value)})
             keychains, default = self._keychains(pool)
             for at, keychain in enumerate(keychains):
                 query = self._limit_to_keychains(pool, [keychain], self._build_query(pool, ref.service, ref.name))
-                status = self._frameworks.sec.SecItemUpdate(pool.dictionary(query), changes)
+                status = self._frameworks.sec.SecItemUpdate(pool.create_dictionary(query), changes)
                 if status in READ_ONLY and default in keychains[:at]:
                     return False
                 if self._check_status(status, unless=ITEM_NOT_FOUND):
@@ -109,7 +109,7 @@ class KeychainItems:
                 query = self._limit_to_keychains(pool, [keychain], self._build_query(pool, ref.service, ref.name))
                 try:
                     if self._check_status(
-                        self._frameworks.sec.SecItemDelete(pool.dictionary(query)), unless=ITEM_NOT_FOUND
+                        self._frameworks.sec.SecItemDelete(pool.create_dictionary(query)), unless=ITEM_NOT_FOUND
                     ):
                         deleted.append(pool.read_path(keychain))
                 except StoreError as error:
@@ -143,9 +143,9 @@ class KeychainItems:
         constant = self._frameworks.constant
         entry = {constant("kSecClass"): constant("kSecClassGenericPassword")}
         if service is not None:
-            entry[constant("kSecAttrService")] = pool.text(service)
+            entry[constant("kSecAttrService")] = pool.create_string(service)
         if name is not None:
-            entry[constant("kSecAttrAccount")] = pool.text(name)
+            entry[constant("kSecAttrAccount")] = pool.create_string(name)
         return entry
 
     def _keychains(self, pool: ReleasePool) -> tuple[Keychains, int | None]:
@@ -163,14 +163,14 @@ class KeychainItems:
         return keychains if default in keychains else [*keychains, default], default
 
     def _limit_to_keychains(self, pool: ReleasePool, keychains: Keychains, query: dict[int, int]) -> dict[int, int]:
-        return query | {self._frameworks.constant("kSecMatchSearchList"): pool.array(keychains)}
+        return query | {self._frameworks.constant("kSecMatchSearchList"): pool.create_array(keychains)}
 
     def _find(self, pool: ReleasePool, entry: dict[int, int], wanted: str, limit: str) -> int | None:
         constant = self._frameworks.constant
         query = self._limit_to_keychains(pool, self._keychains(pool)[0], entry)
         query |= {constant(wanted): self._frameworks.true, constant("kSecMatchLimit"): constant(limit)}
         result = c_void_p()
-        status = self._frameworks.sec.SecItemCopyMatching(pool.dictionary(query), byref(result))
+        status = self._frameworks.sec.SecItemCopyMatching(pool.create_dictionary(query), byref(result))
         return pool.own(result.value) if self._check_status(status, unless=ITEM_NOT_FOUND) else None
 
     def _check_status(self, status: int, *, unless: int) -> bool:
@@ -218,7 +218,7 @@ def _create_unrestricted_access(pool: ReleasePool, frameworks: Frameworks, ref: 
         StoreError: macOS did not create it; then the entry must not be written.
     """
     sec = frameworks.sec
-    label = pool.text(str(ref))  # the entry's name in a dialog
+    label = pool.create_string(str(ref))  # the entry's name in a dialog
     created = c_void_p()
     check_status(sec.SecAccessCreate(label, None, byref(created)))
     access = pool.own(created.value)

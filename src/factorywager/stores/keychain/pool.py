@@ -56,12 +56,12 @@ class ReleasePool:
         self._owned.append(reference)
         return reference
 
-    def text(self, text: str) -> int:
+    def create_string(self, text: str) -> int:
         """A CFString."""
         encoded = text.encode()
         return self.own(self._frameworks.cf.CFStringCreateWithBytes(None, encoded, len(encoded), UTF8, False))
 
-    def dictionary(self, pairs: Mapping[int, int]) -> int:
+    def create_dictionary(self, pairs: Mapping[int, int]) -> int:
         """A CFDictionary, which retains its keys and values."""
         keys, values = (c_void_p * len(pairs))(*pairs), (c_void_p * len(pairs))(*pairs.values())
         frameworks = self._frameworks
@@ -71,13 +71,13 @@ class ReleasePool:
             )
         )
 
-    def array(self, values: Sequence[int]) -> int:
+    def create_array(self, values: Sequence[int]) -> int:
         """A CFArray, which retains its values."""
         frameworks = self._frameworks
         pointers = (c_void_p * len(values))(*values)
         return self.own(frameworks.cf.CFArrayCreate(None, pointers, len(pointers), frameworks.array_callbacks))
 
-    def data(self, value: Secret) -> int:
+    def create_data(self, value: Secret) -> int:
         """A CFData with the secret's bytes, zeroed when this pool ends."""
         cf = self._frameworks.cf
         with value.bytes as view:
@@ -92,7 +92,7 @@ class ReleasePool:
         value.bytes.release()
         return data
 
-    def secret(self, data: int) -> Secret:
+    def take_secret(self, data: int) -> Secret:
         """The bytes of a CFData that this pool owns, moved to locked memory.
 
         The type is immutable, but the memory is an ordinary allocation made for this call; it is zeroed unless

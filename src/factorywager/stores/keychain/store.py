@@ -48,7 +48,7 @@ class KeychainStore:
         return "<KeychainStore>"
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        return self._on_items(lambda items: items.get(ref), terms)
+        return self._run_with_items(lambda items: items.get(ref), terms)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
         """Update the value of the entry that is there, or add one.  Deleting it first would lose the permissions that
@@ -60,16 +60,16 @@ class KeychainStore:
                 if terms.deadline.passed:
                     raise terms.deadline.error("other processes kept changing the secret, so it could not be written")
 
-        return self._on_items(action, terms)
+        return self._run_with_items(action, terms)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
-        return self._on_items(
+        return self._run_with_items(
             lambda items: not items.exists(ref) and items.add(ref, value, UNRESTRICTED.of(options)), terms
         )
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the entry from every keychain: none may be found again."""
-        deleted = yield from self._on_items(lambda items: items.delete(ref), terms)
+        deleted = yield from self._run_with_items(lambda items: items.delete(ref), terms)
         if len(deleted) > 1:
             where = " and ".join(deleted)
             warn(
@@ -79,32 +79,32 @@ class KeychainStore:
         return bool(deleted)
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        return self._on_items(lambda items: items.exists(ref), terms)
+        return self._run_with_items(lambda items: items.exists(ref), terms)
 
     def reach(self, terms: Terms) -> Flow[str]:
         """Find the default keychain, and nothing else; raises `UnavailableError` if there is none."""
         from .examine import find_default_keychain
 
-        yield from self._on_frameworks(find_default_keychain, terms)
+        yield from self._run_with_frameworks(find_default_keychain, terms)
         return "found a default keychain"
 
     def examine(self, terms: Terms) -> Flow[list[Diagnosis]]:
         from .examine import examine
 
-        return examine(lambda check: self._on_frameworks(check, terms))
+        return examine(lambda check: self._run_with_frameworks(check, terms))
 
     def close(self) -> None:
         """Does nothing: Security's connection belongs to the process."""
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
-        return self._on_items(lambda items: items.list(service), terms)
+        return self._run_with_items(lambda items: items.list(service), terms)
 
     # --- internals ----------------------------------------------------------------------------
 
-    def _on_items(self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
-        return self._on_frameworks(lambda loaded: action(KeychainItems(loaded)), terms)
+    def _run_with_items(self, action: Callable[[KeychainItems], T], terms: Terms) -> Flow[T]:
+        return self._run_with_frameworks(lambda loaded: action(KeychainItems(loaded)), terms)
 
-    def _on_frameworks(self, action: Callable[[Frameworks], T], terms: Terms) -> Flow[T]:
+    def _run_with_frameworks(self, action: Callable[[Frameworks], T], terms: Terms) -> Flow[T]:
         def call() -> T:
             loaded = frameworks.load(*self._paths)
             loaded.check_process()

@@ -45,62 +45,70 @@ class ErrorSpec(NamedTuple):
     hint: str
 
 
-_UNLOCK = "run `security unlock-keychain` and enter your login password (this also works over SSH)"
-_ALLOW = "choose Always Allow in the dialog, or add this Python to the item's Access Control list in Keychain Access"
-_SEALED = "run `fw store init --mode sealed --move-projects`, so that your projects need only one Keychain item"
-_VAULT = "use the vault (`--store vault`), which has no such limit"
-_DELETE = "delete it in Keychain Access, or run `security delete-generic-password -s SERVICE -a NAME`"
-_REPORT = "please report this as a bug, and include the output of `fw doctor`"
-_REPAIR = "check the keychain in Keychain Access, and restore it from a backup if it is damaged"
-_CREATE = (
+_UNLOCK_HINT = "run `security unlock-keychain` and enter your login password (this also works over SSH)"
+_ALWAYS_ALLOW_HINT = (
+    "choose Always Allow in the dialog, or add this Python to the item's Access Control list in Keychain Access"
+)
+_SEALED_VAULT_HINT = (
+    "run `fw store init --mode sealed --move-projects`, so that your projects need only one Keychain item"
+)
+_USE_VAULT_HINT = "use the vault (`--store vault`), which has no such limit"
+_DELETE_HINT = "delete it in Keychain Access, or run `security delete-generic-password -s SERVICE -a NAME`"
+_REPORT_BUG_HINT = "please report this as a bug, and include the output of `fw doctor`"
+_REPAIR_HINT = "check the keychain in Keychain Access, and restore it from a backup if it is damaged"
+_CREATE_KEYCHAIN_HINT = (
     "log in to the Mac's desktop once, set a default with `security default-keychain -s`, or use the vault "
     "(FACTORYWAGER_STORE=vault)"
 )
-_RESTART = "log out and back in, restart the Mac, or use the vault (FACTORYWAGER_STORE=vault)"
-_PRIVATE = "unlock the keychain or choose a writable one; run `security list-keychains` to see them"
+_RESTART_HINT = "log out and back in, restart the Mac, or use the vault (FACTORYWAGER_STORE=vault)"
+_CHOOSE_WRITABLE_HINT = "unlock the keychain or choose a writable one; run `security list-keychains` to see them"
 
-_INTERACTION = "the Keychain needs to show a dialog, but prompts are not allowed in this session"
+_DIALOG_NEEDED_MESSAGE = "the Keychain needs to show a dialog, but prompts are not allowed in this session"
 
 ERROR_SPECS: Final[dict[int, ErrorSpec]] = {
     # people
     -128: ErrorSpec(CanceledError, "the Keychain dialog was canceled", "try again and confirm the dialog"),
     -60006: ErrorSpec(CanceledError, "the authorization dialog was canceled", "try again and confirm the dialog"),
-    -25293: ErrorSpec(AuthenticationError, "wrong password, or access was denied", f"{_ALLOW}; or {_UNLOCK}"),
-    -25308: ErrorSpec(InteractionNotAllowedError, _INTERACTION, f"{_UNLOCK}; or {_ALLOW}"),
+    -25293: ErrorSpec(
+        AuthenticationError, "wrong password, or access was denied", f"{_ALWAYS_ALLOW_HINT}; or {_UNLOCK_HINT}"
+    ),
+    -25308: ErrorSpec(InteractionNotAllowedError, _DIALOG_NEEDED_MESSAGE, f"{_UNLOCK_HINT}; or {_ALWAYS_ALLOW_HINT}"),
     -25320: ErrorSpec(
         InteractionNotAllowedError, "the Mac is asleep and cannot show a dialog", "wake the Mac and try again"
     ),
-    -60007: ErrorSpec(InteractionNotAllowedError, _INTERACTION, _UNLOCK),
+    -60007: ErrorSpec(InteractionNotAllowedError, _DIALOG_NEEDED_MESSAGE, _UNLOCK_HINT),
     -25315: ErrorSpec(
         InteractionRequiredError,
         "the Keychain requires you to confirm access in person",
-        f"run the command from the Mac's desktop, or {_UNLOCK}",
+        f"run the command from the Mac's desktop, or {_UNLOCK_HINT}",
     ),
-    -67869: ErrorSpec(LockedError, "the keychain is locked", _UNLOCK),
+    -67869: ErrorSpec(LockedError, "the keychain is locked", _UNLOCK_HINT),
     # rights
-    -61: ErrorSpec(AccessDeniedError, "permission denied: cannot write to the keychain", _PRIVATE),
-    -54: ErrorSpec(AccessDeniedError, "permission denied: cannot access the keychain file", _PRIVATE),
-    -25292: ErrorSpec(AccessDeniedError, "the keychain is read-only", _PRIVATE),
-    -25243: ErrorSpec(AccessDeniedError, "the Keychain denied access to this secret", _ALLOW),
+    -61: ErrorSpec(AccessDeniedError, "permission denied: cannot write to the keychain", _CHOOSE_WRITABLE_HINT),
+    -54: ErrorSpec(AccessDeniedError, "permission denied: cannot access the keychain file", _CHOOSE_WRITABLE_HINT),
+    -25292: ErrorSpec(AccessDeniedError, "the keychain is read-only", _CHOOSE_WRITABLE_HINT),
+    -25243: ErrorSpec(AccessDeniedError, "the Keychain denied access to this secret", _ALWAYS_ALLOW_HINT),
     # SecItemDelete; nothing else here changes who owns an entry
-    -25244: ErrorSpec(AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE),
-    -25317: ErrorSpec(AccessDeniedError, "this Keychain item cannot be modified", _ALLOW),
+    -25244: ErrorSpec(
+        AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE_HINT
+    ),
+    -25317: ErrorSpec(AccessDeniedError, "this Keychain item cannot be modified", _ALWAYS_ALLOW_HINT),
     -34018: ErrorSpec(
         AccessDeniedError,
         "this Python lacks an entitlement that macOS requires",
         "use a signed Python, or `--store vault`",
     ),
-    -60005: ErrorSpec(AccessDeniedError, "macOS denied authorization", _ALLOW),
+    -60005: ErrorSpec(AccessDeniedError, "macOS denied authorization", _ALWAYS_ALLOW_HINT),
     # the keychain itself
-    -25291: ErrorSpec(UnavailableError, "no keychain is available", _RESTART),
-    -25294: ErrorSpec(UnavailableError, "the keychain does not exist", _CREATE),
-    -25307: ErrorSpec(UnavailableError, "no default keychain found", _CREATE),
-    -67585: ErrorSpec(UnavailableError, "the Keychain service is not available", _RESTART),
-    -25312: ErrorSpec(UnavailableError, "a Keychain module failed to load", _RESTART),
-    -25295: ErrorSpec(CorruptError, "the keychain file is damaged", _REPAIR),
-    -25310: ErrorSpec(CorruptError, "the keychain was created by an incompatible version of macOS", _REPAIR),
-    -26275: ErrorSpec(CorruptError, "cannot decode the keychain's contents", _REPAIR),
-    -25316: ErrorSpec(CorruptError, "cannot retrieve the secret's value", _REPAIR),
+    -25291: ErrorSpec(UnavailableError, "no keychain is available", _RESTART_HINT),
+    -25294: ErrorSpec(UnavailableError, "the keychain does not exist", _CREATE_KEYCHAIN_HINT),
+    -25307: ErrorSpec(UnavailableError, "no default keychain found", _CREATE_KEYCHAIN_HINT),
+    -67585: ErrorSpec(UnavailableError, "the Keychain service is not available", _RESTART_HINT),
+    -25312: ErrorSpec(UnavailableError, "a Keychain module failed to load", _RESTART_HINT),
+    -25295: ErrorSpec(CorruptError, "the keychain file is damaged", _REPAIR_HINT),
+    -25310: ErrorSpec(CorruptError, "the keychain was created by an incompatible version of macOS", _REPAIR_HINT),
+    -26275: ErrorSpec(CorruptError, "cannot decode the keychain's contents", _REPAIR_HINT),
+    -25316: ErrorSpec(CorruptError, "cannot retrieve the secret's value", _REPAIR_HINT),
     -34: ErrorSpec(StorageFullError, "the disk is full; nothing was changed", "free up disk space and try again"),
     # entries
     ITEM_NOT_FOUND: ErrorSpec(
@@ -110,22 +118,24 @@ ERROR_SPECS: Final[dict[int, ErrorSpec]] = {
     DUPLICATE_ITEM: ErrorSpec(
         ConflictError, "the secret already exists in the Keychain", "try again; another process is writing it"
     ),
-    -25296: ErrorSpec(ConflictError, "this keychain already exists", _REPORT),
-    -25301: ErrorSpec(TooLongError, "value too long for the macOS buffer", _VAULT),
-    -25302: ErrorSpec(TooLongError, "value too long for the Keychain", _VAULT),
+    -25296: ErrorSpec(ConflictError, "this keychain already exists", _REPORT_BUG_HINT),
+    -25301: ErrorSpec(TooLongError, "value too long for the macOS buffer", _USE_VAULT_HINT),
+    -25302: ErrorSpec(TooLongError, "value too long for the Keychain", _USE_VAULT_HINT),
     # statuses that point to a mistake of ours or of macOS
-    -4: ErrorSpec(PlatformError, "this version of macOS does not support the Keychain call", _REPORT),
-    -36: ErrorSpec(PlatformError, "cannot read or write the keychain file", _REPAIR),
-    -50: ErrorSpec(PlatformError, "macOS reported an invalid parameter", _REPORT),
+    -4: ErrorSpec(PlatformError, "this version of macOS does not support the Keychain call", _REPORT_BUG_HINT),
+    -36: ErrorSpec(PlatformError, "cannot read or write the keychain file", _REPAIR_HINT),
+    -50: ErrorSpec(PlatformError, "macOS reported an invalid parameter", _REPORT_BUG_HINT),
     -108: ErrorSpec(PlatformError, "macOS is out of memory", "close some applications and try again"),
-    -909: ErrorSpec(PlatformError, "macOS cannot perform the operation in its current state", _RESTART),
-    -2070: ErrorSpec(PlatformError, "internal macOS error, which usually means that the keychain is locked", _UNLOCK),
-    -4960: ErrorSpec(PlatformError, "Core Foundation reported an error", _REPORT),
-    -25240: ErrorSpec(PlatformError, "cannot read the Keychain item's access control list", _ALLOW),
-    -25303: ErrorSpec(PlatformError, "unknown Keychain attribute", _REPORT),
-    -25305: ErrorSpec(PlatformError, "the Keychain search failed", _REPORT),
-    -25306: ErrorSpec(PlatformError, "unknown Keychain item class", _REPORT),
-    -25309: ErrorSpec(PlatformError, "a Keychain attribute is read-only", _REPORT),
+    -909: ErrorSpec(PlatformError, "macOS cannot perform the operation in its current state", _RESTART_HINT),
+    -2070: ErrorSpec(
+        PlatformError, "internal macOS error, which usually means that the keychain is locked", _UNLOCK_HINT
+    ),
+    -4960: ErrorSpec(PlatformError, "Core Foundation reported an error", _REPORT_BUG_HINT),
+    -25240: ErrorSpec(PlatformError, "cannot read the Keychain item's access control list", _ALWAYS_ALLOW_HINT),
+    -25303: ErrorSpec(PlatformError, "unknown Keychain attribute", _REPORT_BUG_HINT),
+    -25305: ErrorSpec(PlatformError, "the Keychain search failed", _REPORT_BUG_HINT),
+    -25306: ErrorSpec(PlatformError, "unknown Keychain item class", _REPORT_BUG_HINT),
+    -25309: ErrorSpec(PlatformError, "a Keychain attribute is read-only", _REPORT_BUG_HINT),
 }
 
 
@@ -134,7 +144,7 @@ ERROR_SPECS: Final[dict[int, ErrorSpec]] = {
 _WITHOUT_DIALOG: Final = ErrorSpec(
     InteractionNotAllowedError,
     "macOS needs your permission to read this secret, but prompts are not allowed in this session",
-    f"read the secret once from the Mac's desktop and choose Always Allow; for fewer dialogs, {_SEALED}",
+    f"read the secret once from the Mac's desktop and choose Always Allow; for fewer dialogs, {_SEALED_VAULT_HINT}",
 )
 
 # The Keychain is there and does not serve now: a reason to wait, not to write elsewhere.

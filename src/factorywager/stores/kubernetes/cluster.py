@@ -19,8 +19,8 @@ from ..programs import run_store_command
 from ..store import Terms
 from .translate import STORE, parse_failure_reason
 
-PAGE: Final = 100  # objects in one response
-_MAX_OUTPUT_SIZE: Final = PAGE * (
+PAGE_SIZE: Final = 100  # objects in one response
+_MAX_OUTPUT_SIZE: Final = PAGE_SIZE * (
     2 << 20
 )  # bytes; an object has up to 1 MiB of values, in base 64, and its annotations
 _SERVICE_ACCOUNT: Final = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -28,12 +28,12 @@ _LOGGED_PROBE: Final = re.compile(r'https?://[^/\s"]+(?P<prefix>[^\s"]*)/version
 
 # Flags override the defaults in the user's kuberc, of which these conflict with --raw.  KUBERC=off would also disable
 # its policy for login plugins.
-_PLAIN: Final = ("--output=", "--recursive=false")
+_COMMON_FLAGS: Final = ("--output=", "--recursive=false")
 _FLAGS: Final = {
-    "get": (*_PLAIN, "--selector=", "--watch=false"),
-    "create": (*_PLAIN, "--selector=", "--edit=false"),
-    "replace": _PLAIN,
-    "delete": (*_PLAIN, "--selector="),
+    "get": (*_COMMON_FLAGS, "--selector=", "--watch=false"),
+    "create": (*_COMMON_FLAGS, "--selector=", "--edit=false"),
+    "replace": _COMMON_FLAGS,
+    "delete": (*_COMMON_FLAGS, "--selector="),
 }
 
 

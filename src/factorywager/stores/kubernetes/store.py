@@ -19,13 +19,13 @@ from ..abilities import revised
 from ..programs import resolve_path_variable
 from ..remote import back_off
 from ..store import Options, Terms
-from .cluster import PAGE, Kubectl
+from .cluster import PAGE_SIZE, Kubectl
 from .names import decode_name, encode_key, encode_object_name
 from .translate import STORE, translate
 
 _MAX_ATTEMPTS: Final = 20  # attempts while other clients change the object concurrently
-_REVIEWS: Final = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
-_KIND: Final = "Opaque"  # of objects that people make; the others belong to programs
+_ACCESS_REVIEW_PATH: Final = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
+_OBJECT_TYPE: Final = "Opaque"  # of objects that people make; the others belong to programs
 _RETRYABLE_REASONS: Final = frozenset({"Conflict", "AlreadyExists", "NotFound"})
 
 Values = dict[str, bytes]
@@ -158,7 +158,7 @@ class KubernetesStore:
             "kind": "SelfSubjectAccessReview",
             "spec": {"resourceAttributes": wanted},
         }
-        response, _ = yield from self._cluster.call("create", _REVIEWS, terms, review)
+        response, _ = yield from self._cluster.call("create", _ACCESS_REVIEW_PATH, terms, review)
         return {*names} if (response or {}).get("status", {}).get("allowed") is False else set()
 
     # --- the cluster --------------------------------------------------------------------------
@@ -203,7 +203,13 @@ class KubernetesStore:
                     "name": encode_object_name(service),
                     "labels": {"app.kubernetes.io/managed-by": "factorywager"},
                 }
-                new_object = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": _KIND, "data": data}
+                new_object = {
+                    "apiVersion": "v1",
+                    "kind": "Secret",
+                    "metadata": metadata,
+                    "type": _OBJECT_TYPE,
+                    "data": data,
+                }
                 _, rejection = yield from self._request("create", "", terms, new_object)
                 if rejection == "NotFound":
                     raise ArgumentValueError(
@@ -233,7 +239,7 @@ class KubernetesStore:
         found: builtins.list[dict[str, Any]] = []
         page_token = ""
         while True:
-            query = f"?fieldSelector=type%3D{_KIND}&limit={PAGE}&continue={quote(page_token, safe='')}"
+            query = f"?fieldSelector=type%3D{_OBJECT_TYPE}&limit={PAGE_SIZE}&continue={quote(page_token, safe='')}"
             page, reason = yield from self._request("get", query, terms)
             if reason in ("Expired", "Gone"):  # the list is older than the cluster remembers
                 found, page_token = [], ""

@@ -19,7 +19,7 @@ from ...errors import (
 STORE: Final = "k8s"
 
 # kubectl's forms for an answer of the server: `StandardErrorMessage` and `checkErr` in its pkg/cmd/util/helpers.go
-_ANSWER: Final = re.compile(
+_SERVER_ERROR: Final = re.compile(
     r"Error from server(?: \((?P<reason>\w+)\))?:"
     r"|(?P<login>You must be logged in to the server)"
     r"|(?P<invalid>The (?:request|\S+ \".*?\") is invalid)"
@@ -51,8 +51,8 @@ def parse_failure_reason(errors: str) -> str:
     """
     if _PLUGIN_FAILED not in errors:
         for line in reversed(errors.splitlines()):
-            if not line.startswith("Warning:") and (match := _ANSWER.search(line)):
-                return _read_answer(match, errors[errors.rindex(line) :])
+            if not line.startswith("Warning:") and (match := _SERVER_ERROR.search(line)):
+                return _parse_server_error(match, errors[errors.rindex(line) :])
     if _LOGIN_REJECTED.search(errors):
         return "Unauthorized"
     if _UNREACHABLE.search(errors):
@@ -62,7 +62,7 @@ def parse_failure_reason(errors: str) -> str:
     return "" if _NOT_CONNECTED.search(errors) else "Unknown"
 
 
-def _read_answer(match: re.Match[str], message: str) -> str:
+def _parse_server_error(match: re.Match[str], message: str) -> str:
     if match["login"]:
         return "Unauthorized"
     if _ADMISSION.search(message):

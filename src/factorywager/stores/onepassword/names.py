@@ -14,7 +14,7 @@ from ...model import Ref
 ROOT_SERVICE: Final = "/"
 """The service of items that others have named."""
 
-_PLAIN: Final = "@:+"  # besides letters, digits and ``_.-~``
+_SAFE_CHARS: Final = "@:+"  # besides letters, digits and ``_.-~``
 
 
 def encode_title(ref: Ref) -> str:
@@ -37,4 +37,4 @@ def _parse_encoded_title(title: str) -> Ref | None:
 
 
 def _escape(text: str) -> str:
-    return quote(text, safe=_PLAIN)
+    return quote(text, safe=_SAFE_CHARS)

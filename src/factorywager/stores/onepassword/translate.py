@@ -13,7 +13,7 @@ STORE: Final = "onepassword"
 CATEGORIES: Final = frozenset({"API_CREDENTIAL", "DATABASE", "LOGIN", "PASSWORD", "SERVER"})
 """Items that have one secret; others, such as a passport, are no entries."""
 _FIELDS: Final = ("password", "credential")
-_GONE: Final = ("ARCHIVED", "DELETED")
+_REMOVED_STATES: Final = ("ARCHIVED", "DELETED")
 
 
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
@@ -33,7 +33,7 @@ def is_absent(response: RestResponse) -> bool:
 
 def is_entry(item: Mapping[str, Any]) -> bool:
     """Whether an item of a list can be an entry."""
-    return item.get("category") in CATEGORIES and item.get("state") not in _GONE
+    return item.get("category") in CATEGORIES and item.get("state") not in _REMOVED_STATES
 
 
 def find_secret_field(item: Mapping[str, Any]) -> dict[str, Any] | None:

@@ -16,7 +16,7 @@ from ...errors import ArgumentValueError, AuthenticationError
 from ...model.named_tuple import NamedTuple
 from ...system.http import HttpClient
 from ...system.http_network import Proxy, is_localhost, parse_proxy_url
-from .location import UNIX, OpenBaoLocation, parse_location
+from .location import UNIX_PREFIX, OpenBaoLocation, parse_location
 from .translate import STORE
 
 MAX_TOKEN_SIZE: Final = 65536  # bytes; a batch token has some hundred, a JWT thousands
@@ -40,7 +40,7 @@ class OpenBaoAccess(NamedTuple):
         address: the server's address as the user wrote it.
     """
 
-    place: OpenBaoLocation
+    location: OpenBaoLocation
     client: HttpClient
     namespace: str | None
     headers: Mapping[str, str]
@@ -75,24 +75,24 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
     location = parse_location(
         text,
         address,
-        _name_variable("AGENT_ADDR" if read_bao_variable("AGENT_ADDR", environment) else "ADDR", environment),
+        _format_variable_name("AGENT_ADDR" if read_bao_variable("AGENT_ADDR", environment) else "ADDR", environment),
     )
     display_address = location.nodes[0] if text.partition("/")[0] or address is None else address
     if _is_enabled("SRV_LOOKUP", environment) and not re.match(r"unix:|\w+://[^/]*:[0-9]+(?![^/,])", display_address):
         raise ArgumentValueError(
-            f"{_name_variable('SRV_LOOKUP', environment)} is not supported",
+            f"{_format_variable_name('SRV_LOOKUP', environment)} is not supported",
             hint="put the host and port from the SRV record in the server address",
         )
-    unix_socket = location.nodes[0].removeprefix(UNIX) if location.nodes[0].startswith(UNIX) else None
+    unix_socket = location.nodes[0].removeprefix(UNIX_PREFIX) if location.nodes[0].startswith(UNIX_PREFIX) else None
     cas = [
         name for name in _CA_SETTINGS if read_bao_variable(name, environment)
     ]  # `vault` uses the first one, `bao` all of them
     client = HttpClient(
-        authorities=read_bao_variable(cas[0], environment) if cas else None,
-        more_authorities=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],
+        ca_certs=read_bao_variable(cas[0], environment) if cas else None,
+        extra_ca_certs=[environment[f"BAO_{name}"] for name in cas[1:] if f"BAO_{name}" in environment],
         certificate=_read_client_certificate(environment),
         proxy=None if unix_socket else _read_proxy(location, environment),
-        name=read_bao_variable("TLS_SERVER_NAME", environment),
+        server_hostname=read_bao_variable("TLS_SERVER_NAME", environment),
         unix_socket=unix_socket,
         untrusted_hint=_suggest_ca(environment),
     )
@@ -163,7 +163,7 @@ def _read_pod_token() -> str:
         ) from None
 
 
-def _name_variable(name: str, environment: Mapping[str, str]) -> str:
+def _format_variable_name(name: str, environment: Mapping[str, str]) -> str:
     """The full name of a variable, with the prefix that the user works with."""
     used = next((each for each in (name, "ADDR") if read_bao_variable(each, environment)), name)
     return f"VAULT_{name}" if f"BAO_{used}" not in environment and f"VAULT_{used}" in environment else f"BAO_{name}"
@@ -175,12 +175,15 @@ def _is_enabled(name: str, environment: Mapping[str, str]) -> bool:
 
 def _suggest_ca(environment: Mapping[str, str]) -> str:
     """The hint for a certificate that is not trusted."""
-    fix = f"set {_name_variable('CACERT', environment)} to a PEM file with the server's CA or its own certificate"
+    fix = (
+        f"set {_format_variable_name('CACERT', environment)} to a PEM file with the server's CA or its own certificate"
+    )
     if _is_enabled("SKIP_VERIFY", environment):
-        return f"{_name_variable('SKIP_VERIFY', environment)} is not supported; {fix}"
+        return f"{_format_variable_name('SKIP_VERIFY', environment)} is not supported; {fix}"
     if setting := next((name for name in _CA_SETTINGS if read_bao_variable(name, environment)), None):
         return (
-            f"{_name_variable(setting, environment)} replaces the system's CAs; add the server's CA to it, or unset it"
+            f"{_format_variable_name(setting, environment)} replaces the system's CAs; "
+            "add the server's CA to it, or unset it"
         )
     return fix
 
@@ -194,7 +197,7 @@ def _read_client_certificate(environment: Mapping[str, str]) -> tuple[str, str] 
         if certificate or key:
             raise ArgumentValueError(
                 "a client certificate and its key must be set together",
-                hint=f"set both {' and '.join(_name_variable(name, environment) for name in names)}",
+                hint=f"set both {' and '.join(_format_variable_name(name, environment) for name in names)}",
             )
     return None
 
@@ -202,7 +205,7 @@ def _read_client_certificate(environment: Mapping[str, str]) -> tuple[str, str] 
 def _read_proxy(servers: OpenBaoLocation, environment: Mapping[str, str]) -> Proxy | None:
     for name in ("PROXY_ADDR", "HTTP_PROXY"):
         if url := read_bao_variable(name, environment):
-            proxy = parse_proxy_url(url, _name_variable(name, environment))
+            proxy = parse_proxy_url(url, _format_variable_name(name, environment))
             if not is_localhost(proxy.host) and any(node.startswith("http:") for node in servers.nodes):
                 raise ArgumentValueError(
                     f"the server address does not use TLS, so secrets sent through the proxy in {proxy.variable} "
@@ -215,7 +218,7 @@ def _read_proxy(servers: OpenBaoLocation, environment: Mapping[str, str]) -> Pro
 
 def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
     """The headers from ``VAULT_HEADERS`` and ``VAULT_MFA``, by lowercase name."""
-    variable = _name_variable("HEADERS", environment)
+    variable = _format_variable_name("HEADERS", environment)
     try:
         headers = json.loads(read_bao_variable("HEADERS", environment) or "{}")
     except (ValueError, RecursionError):

@@ -13,7 +13,7 @@ from typing import Any, ClassVar, Final, Literal
 from ...errors import ConflictError
 from ...flow import Flow
 from ...model import Info, Secret
-from ...model.ref import is_variable
+from ...model.ref import looks_like_variable
 from ..abilities import Diagnosis
 from ..remote import ConcurrentBulkMixin
 from ..store import Terms
@@ -53,7 +53,7 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
     def where(self) -> str:
         access = self._session.access
-        return " ".join([*sorted(access.place.nodes), access.place.mount, access.namespace or ""])
+        return " ".join([*sorted(access.location.nodes), access.location.mount, access.namespace or ""])
 
     def close(self) -> None:
         self._session.close()
@@ -80,7 +80,7 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
 
     def is_service(self, fields: Mapping[str, Any]) -> bool:
         """See `fields.FieldAccess`.  A secret with a ``value`` is one entry, unless it also has variables."""
-        return VALUE_FIELD not in fields or any(map(is_variable, fields))
+        return VALUE_FIELD not in fields or any(map(looks_like_variable, fields))
 
     @abstractmethod
     def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:

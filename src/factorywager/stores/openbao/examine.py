@@ -18,7 +18,7 @@ def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> 
         return []
     findings: list[Diagnosis] = []
     try:
-        location = session.access.place
+        location = session.access.location
         health = yield from session.request("GET", "sys/seal-status", terms, token=None)
         detail = f"connected to {', '.join(location.nodes)}, version {health.body.get('version')}"
         findings.append(Diagnosis("ok", "server", detail))

@@ -11,11 +11,11 @@ from ...model.named_tuple import NamedTuple
 from ..origin import parse_base_url, parse_origin
 
 SCHEME: Final = "openbao"
-FORM: Final = f"{SCHEME}://HOST[:PORT][,HOST[:PORT]…][/MOUNT]"
-UNVERSIONED: Final = "?version=1"  # after the mount, for a KV engine that keeps no versions
-MOUNT: Final = "secret"  # where a server in development mode has it, and most others
+ADDRESS_SYNTAX: Final = f"{SCHEME}://HOST[:PORT][,HOST[:PORT]…][/MOUNT]"
+KV_V1_SUFFIX: Final = "?version=1"  # after the mount, for a KV engine that keeps no versions
+DEFAULT_MOUNT: Final = "secret"  # where a server in development mode has it, and most others
 
-UNIX: Final = "unix://"
+UNIX_PREFIX: Final = "unix://"
 
 _PORT: Final = 8200  # of openbao://HOST; a URL in BAO_ADDR has the default port of its scheme
 _MAX_NODES: Final = 32
@@ -45,24 +45,28 @@ def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -
         ArgumentValueError: there is no host, or one that cannot be; or secrets would cross a network in the clear.
     """
     hosts, _, mount = text.partition("/")
-    mount = mount.strip("/") or MOUNT
+    mount = mount.strip("/") or DEFAULT_MOUNT
     if not _MOUNT.fullmatch(mount):
-        raise ArgumentValueError("invalid KV mount path", hint=f"expected {FORM}")
+        raise ArgumentValueError("invalid KV mount path", hint=f"expected {ADDRESS_SYNTAX}")
     if hosts:
         nodes = [
-            parse_origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {FORM}")
+            parse_origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {ADDRESS_SYNTAX}")
             for host in hosts.split(",")
         ]
-    elif address and address.startswith(UNIX) and (path := address.removeprefix(UNIX)):
-        nodes = [UNIX + (path if path.startswith("@") or os.path.isabs(path) else os.path.join(os.getcwd(), path))]
+    elif address and address.startswith(UNIX_PREFIX) and (path := address.removeprefix(UNIX_PREFIX)):
+        nodes = [
+            UNIX_PREFIX + (path if path.startswith("@") or os.path.isabs(path) else os.path.join(os.getcwd(), path))
+        ]
     elif address:
         nodes = [parse_address(url, variable) for url in address.split(",")]
     else:
         raise ArgumentValueError(
-            "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {FORM}"
+            "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {ADDRESS_SYNTAX}"
         )
     if len(nodes) > _MAX_NODES:
-        raise ArgumentValueError(f"too many servers: at most {_MAX_NODES} are supported", hint=f"expected {FORM}")
+        raise ArgumentValueError(
+            f"too many servers: at most {_MAX_NODES} are supported", hint=f"expected {ADDRESS_SYNTAX}"
+        )
     return OpenBaoLocation(tuple(dict.fromkeys(nodes)), mount)
 
 

@@ -34,13 +34,13 @@ class OpenBaoResponse(NamedTuple):
         status: the HTTP status; 0 if the server was unreachable, and 504 if it timed out.
         body: the JSON document; empty if there was none.
         failure: why there was no response.
-        wait: the seconds in ``Retry-After``; ``None`` if the header is missing.
+        retry_after: the seconds in ``Retry-After``; ``None`` if the header is missing.
     """
 
     status: int
     body: Mapping[str, Any]
     failure: StoreError | None = None
-    wait: float | None = None
+    retry_after: float | None = None
 
     @property
     def errors(self) -> Sequence[str]:
@@ -71,7 +71,7 @@ class OpenBaoResponse(NamedTuple):
         return "later" if self.status == 400 and self.has_error(*_UPGRADING) else "yes"
 
     @property
-    def refused(self) -> bool:
+    def is_cas_mismatch(self) -> bool:
         """Whether a compare-and-set was refused, rightly or not."""
         return self.status == 400 and self.has_error(_CAS_MISMATCH)
 

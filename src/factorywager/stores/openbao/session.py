@@ -20,7 +20,7 @@ from ..remote import Throttle, back_off
 from ..store import Terms
 from .access import OpenBaoAccess, build_access
 from .identity import OpenBaoIdentity
-from .location import UNIX, UNVERSIONED, parse_address
+from .location import KV_V1_SUFFIX, UNIX_PREFIX, parse_address
 from .responses import OpenBaoResponse, make_future_index, parse_response
 from .translate import STORE, translate
 
@@ -131,9 +131,9 @@ class OpenBaoSession:
                     return response
                 continue
             unreachable = unreachable + 1 if response.availability == "no" else 0
-            if unreachable >= _MAX_ROUNDS * len(self.access.place.nodes):
+            if unreachable >= _MAX_ROUNDS * len(self.access.location.nodes):
                 raise translate(response)
-            if unreachable % len(self.access.place.nodes):
+            if unreachable % len(self.access.location.nodes):
                 continue
             attempt += 1
             yield from self.pause(attempt, terms)
@@ -145,14 +145,14 @@ class OpenBaoSession:
         if token == "":
             token = yield from self._identity.token(terms)
         yield from self._throttle.wait(terms.deadline)
-        nodes, node_index = self.access.place.nodes, self._node_index
+        nodes, node_index = self.access.location.nodes, self._node_index
         deadline = terms.deadline
         if len(nodes) > 1:
             deadline = Deadline(
                 min(_NODE_TIMEOUT, _NODE_TIMEOUT if (remaining := deadline.remaining()) is None else remaining)
             )
         node = nodes[node_index % len(nodes)]
-        base = "http://localhost" if node.startswith(UNIX) else node
+        base = "http://localhost" if node.startswith(UNIX_PREFIX) else node
         request = HttpRequest(
             self.access.client, method, f"{base}/v1/{path}", deadline, headers=self._headers(token, body), body=body
         )
@@ -167,10 +167,10 @@ class OpenBaoSession:
             )  # one that hangs may come back
         if index := reply.headers.get(_INDEX):
             self._index = make_future_index(index)
-        response = parse_response(reply.status, reply.body)._replace(wait=reply.retry_after)
+        response = parse_response(reply.status, reply.body)._replace(retry_after=reply.retry_after)
         reply.body[:] = bytes(len(reply.body))
         if response.status == 429:  # a limit is the cluster's, and not that of one server
-            self._throttle.record_retry_after(response.wait)
+            self._throttle.record_retry_after(response.retry_after)
         if response.availability != "yes":
             self.switch_node(node_index, reply.headers.get("Location"))
         return response
@@ -181,7 +181,7 @@ class OpenBaoSession:
         Args:
             node_index: the server that failed. If another thread has already switched, nothing happens.
         """
-        nodes = self.access.place.nodes
+        nodes = self.access.location.nodes
         if node_index is not None and node_index != self._node_index:
             return
         try:
@@ -217,7 +217,7 @@ class OpenBaoSession:
         """The version of the KV engine at the mount; ``None`` if there is none, or the server does not tell."""
         if self._version is None:
             response = self._engine = self._engine or (yield from self.request("GET", self._mount_info_path, terms))
-            mount, path = f"{self.access.place.mount}/", response.data.get("path")
+            mount, path = f"{self.access.location.mount}/", response.data.get("path")
             # NAMESPACE/MOUNT is reported without its namespace, and MOUNT/FOLDER without its folder
             is_mount = mount == path or (mount.endswith(f"/{path}") and not mount.startswith(str(path)))
             if response.ok and is_mount and response.data.get("type") in ("kv", "generic"):
@@ -235,7 +235,7 @@ class OpenBaoSession:
         if found == version:
             return
         response, self._engine, self._version = self._engine, None, None  # the user may fix it before the next call
-        mount = self.access.place.mount
+        mount = self.access.location.mount
         if response is not None and response.absent:
             raise UnavailableError(
                 f"no OpenBao or Vault API found at {self._describe_servers()}",
@@ -252,15 +252,15 @@ class OpenBaoSession:
             )
         hint = f"specify the store as openbao://HOST/{mount}"
         if found == "1":
-            hint += f"{UNVERSIONED}, or upgrade the engine with `bao kv enable-versioning {mount}`"
+            hint += f"{KV_V1_SUFFIX}, or upgrade the engine with `bao kv enable-versioning {mount}`"
         raise UnavailableError(f"the engine mounted at {mount} is KV version {found}", hint=hint, store=STORE)
 
     def _describe_servers(self) -> str:
-        return ", ".join(self.access.place.nodes)
+        return ", ".join(self.access.location.nodes)
 
     @property
     def _mount_info_path(self) -> str:
-        return f"sys/internal/ui/mounts/{self.access.place.mount}"
+        return f"sys/internal/ui/mounts/{self.access.location.mount}"
 
     def _headers(self, token: str | None, body: bytes | None) -> Mapping[str, str]:
         headers = {**self.access.headers, "X-Vault-Request": "true"}

@@ -18,7 +18,7 @@ from ...model import Ref, Secret
 from ...model.info import Version
 from ..abilities import revised
 from ..fields import Fields, FieldsChange
-from ..remote import map_names
+from ..remote import request_each
 from ..store import Options, Terms
 from .engine import OpenBaoEngine, encode_body, replace_value
 from .paths import decode_ref, encode_folder, encode_path, quote_path
@@ -116,7 +116,7 @@ class OpenBaoStore(OpenBaoEngine):
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[builtins.set[str]]:
         """A write also needs permission on the metadata, for the owner. Empty if the token cannot query its rights."""
         parts, wanted = (("data",), {"delete"}) if deletes else (("data", "metadata"), {"create", "update"})
-        mount = self._session.access.place.mount
+        mount = self._session.access.location.mount
         found = []
         for at in range(0, len(names), _PAGE):
             encoded = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
@@ -213,7 +213,7 @@ class OpenBaoStore(OpenBaoEngine):
             response = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
             if response.ok:
                 return True
-            if response.refused:
+            if response.is_cas_mismatch:
                 rejected_version = found.version
             elif response.availability != "yes":
                 unconfirmed = EntryState(found.version + 1, fields)
@@ -249,8 +249,8 @@ class OpenBaoStore(OpenBaoEngine):
         def read_metadata(name: str) -> Flow[Any]:
             return (yield from self._request(self._url("metadata", folder + name), terms)).data
 
-        entries = yield from map_names(
-            [name for name in existing if not name.endswith("/")], read_metadata, terms, reads=True
+        entries = yield from request_each(
+            [name for name in existing if not name.endswith("/")], read_metadata, terms, is_read_only=True
         )
         return {name: entries.get(name, {}) for name in existing}
 
@@ -258,4 +258,4 @@ class OpenBaoStore(OpenBaoEngine):
         return parse_dates(metadata)
 
     def _url(self, part: str, path: str) -> str:
-        return f"{self._session.access.place.mount}/{part}/{quote_path(path)}"
+        return f"{self._session.access.location.mount}/{part}/{quote_path(path)}"

@@ -45,7 +45,7 @@ def _make_error(response: OpenBaoResponse) -> StoreError:  # noqa: PLR0911 - a t
             return UnavailableError("no secrets engine is mounted at this path", hint=_MOUNT_HINT)
         case 404 if response.has_error("namespace not found"):
             return UnavailableError("namespace not found on the server", hint="check BAO_NAMESPACE")
-        case 400 if response.refused:
+        case 400 if response.is_cas_mismatch:
             return ConflictError("another process is changing this secret", hint="try again")
         case 501:
             return UnavailableError.for_now("the server is not initialized", hint="run `bao operator init`")

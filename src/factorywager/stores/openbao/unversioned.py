@@ -10,7 +10,7 @@ from ...model import Ref, Secret
 from ..fields import Fields, FieldsChange
 from ..store import Options, Terms
 from .engine import OpenBaoEngine, encode_body, replace_value
-from .location import UNVERSIONED
+from .location import KV_V1_SUFFIX
 from .paths import encode_path, quote_path
 from .responses import extract_text
 from .session import OpenBaoSession
@@ -21,7 +21,7 @@ class UnversionedStore(OpenBaoEngine):
     """The store for a KV engine of version 1.
 
     Args:
-        place: as for `OpenBaoEngine`, followed by `UNVERSIONED`.
+        place: as for `OpenBaoEngine`, followed by `KV_V1_SUFFIX`.
         session: an open session to share.
 
     .. versionadded:: 1.4
@@ -30,7 +30,7 @@ class UnversionedStore(OpenBaoEngine):
     version = "1"
 
     def __init__(self, place: str = "", session: OpenBaoSession | None = None) -> None:
-        super().__init__(place.removesuffix(UNVERSIONED))
+        super().__init__(place.removesuffix(KV_V1_SUFFIX))
         self._session = session or self._session
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
@@ -77,4 +77,4 @@ class UnversionedStore(OpenBaoEngine):
         return None, None
 
     def _url(self, path: str) -> str:
-        return f"{self._session.access.place.mount}/{quote_path(path)}"
+        return f"{self._session.access.location.mount}/{quote_path(path)}"

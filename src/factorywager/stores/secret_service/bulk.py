@@ -41,7 +41,7 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
                 break
         return (yield from _read(conversation, service, found, since))
     yield from conversation.connection.recall_paths(service, len(names), conversation.deadline)
-    known = yield from _read_known(conversation, service, names)
+    known = yield from _read_by_cached_paths(conversation, service, names)
     values = PartialValues(known)
     rest = [name for name in names if name not in known]
     if rest:
@@ -54,7 +54,7 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
     return values
 
 
-def _read_known(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Secret]]:
+def _read_by_cached_paths(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[dict[str, Secret]]:
     """Read the values whose item paths are cached. A value is used only if its path is still valid at the reply."""
     connection = conversation.connection
     paths = connection.paths
@@ -104,7 +104,7 @@ def _read(
                 values.unreadable[name] = error
     for name, path in single.items():
         if len(found[name].all) == 1:
-            connection.remember(Ref(service, name), path, since)
+            connection.cache_path(Ref(service, name), path, since)
     return values
 
 
@@ -116,7 +116,7 @@ def _search_small_service(
     A profile's service is asked for all of a project's names, and usually has few of them.
     """
     connection = conversation.connection
-    if len(names) < _MANY_NAMES or not connection.daemon.orders_signals:
+    if len(names) < _MANY_NAMES or not connection.daemon.signals_before_reply:
         return None
     since = connection.paths.position
     matches = SearchResult(

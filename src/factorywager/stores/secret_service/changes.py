@@ -51,7 +51,7 @@ class SignalStamps:
         signals = bus.router.subscribe(
             lambda signal: api.is_item_signal(signal) or api.is_collection_signal(signal) or api.is_owner_change(signal)
         )
-        matches = [dbus.add_match(rule) for rule in (api.SIGNALS, api.COLLECTION_SIGNALS, api.OWNER_CHANGED)]
+        matches = [dbus.add_match(rule) for rule in (api.ITEM_SIGNALS, api.COLLECTION_SIGNALS, api.OWNER_CHANGED)]
         try:
             for calls in batch_first_calls([dbus.hello(), *matches]):
                 for reply in bus.call(calls, deadline):

@@ -79,7 +79,7 @@ class KeyringConnection:
         """Whether the connection is still usable, according to the signals received so far."""
         if self.bus.closed:
             self.lifecycle.transition("connection ended")
-        elif self.bus.inherited:
+        elif self.bus.is_inherited:
             self.lifecycle.transition("forked")
         elif self._owner_changes.ready:
             self.lifecycle.transition("daemon replaced")
@@ -106,9 +106,9 @@ class KeyringConnection:
             replies += yield BusCall(self.bus, calls[start : start + _CALLS_AT_ONCE], deadline, arrived=arrived)
         return replies
 
-    def remember(self, ref: Ref, path: str, since: int) -> None:
+    def cache_path(self, ref: Ref, path: str, since: int) -> None:
         """Cache the path of an entry's only item as of ``since``, if the daemon's signals reliably invalidate it."""
-        if self.daemon.orders_signals:
+        if self.daemon.signals_before_reply:
             self.paths.remember(ref, path, since)
 
     def recall_paths(self, service: str, count: int, deadline: Deadline) -> Flow[None]:
@@ -246,7 +246,7 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
         lifecycle.transition("failed")
         raise
     lifecycle.transition("connected")
-    matches = [dbus.add_match(rule) for rule in (api.OWNER_CHANGED, api.SIGNALS)]
+    matches = [dbus.add_match(rule) for rule in (api.OWNER_CHANGED, api.ITEM_SIGNALS)]
     handshake = Handshake()
     try:
         # While the daemon is busy this process computes its half of the key, and then imports the ciphers: 3 to 4 ms.

@@ -22,7 +22,7 @@ _BYTE_ORDER_MARK: Final = "\ufeff"
 _NOT_XML: Final = "[\x00-\x08\x0b-\x1f\ufffe\uffff]"
 
 # What GNOME Keyring cannot read again from a line: blanks at its beginning, line ends, and a backslash.
-_NOT_A_LINE: Final = rb"\A\s|[\n\\]|\r\Z"
+_UNSAFE_IN_TEXT_FILE: Final = rb"\A\s|[\n\\]|\r\Z"
 
 
 class KeyringDaemon(NamedTuple):
@@ -32,18 +32,19 @@ class KeyringDaemon(NamedTuple):
         pid: its process; 0 if the bus does not report it.
         name: its process's name, at most 15 bytes (proc(5), ``comm``); empty in another PID namespace.
         product: its usual name; empty if it is unknown.
-        orders_signals: sends the signals of a change before its reply to any later call, so a reply is proof that
+        signals_before_reply: sends the signals of a change before its reply to any later call, so a reply is proof that
             every earlier change has been heard.  Only then are item paths remembered and values cached.
         searches_locked: searches locked collections too, by hashed attributes.
         accepts_alias_path: creates items at the path of an alias, without being asked first which collection that is.
-        search_prompts: if all collections are locked, a search shows a dialog and blocks the daemon until it closes.
+        prompts_on_locked_search: if all collections are locked, a search shows a dialog and blocks the daemon until it
+        closes.
         hides_default: the default collection may be hidden from other programs while others are visible.
         writes_by_prompt: creates and deletes items only when a prompt is run.
         unlocks_by_prompt: ``Unlock`` always returns a prompt, which shows no dialog if the wallet is open.
         returns_empty_if_lost: returns an empty value for an item whose value it has lost, instead of an error.
         drops_attributes: ``CreateItem`` may leave an item without attributes as it is, so no search finds it.
         delays_writes: writes its file some seconds after a change, unless it is told to; see `kwallet.save`.
-        writes_text: stores a passwordless collection as a plain text file; see `passwordless`.
+        has_plaintext_format: stores a passwordless collection as a plain text file; see `passwordless`.
         strips_bom: removes a leading byte order mark from every text (Qt does).
         stores_xml: keeps names in XML, which cannot hold every character.
         unlock_hint: how a user unlocks it.
@@ -53,17 +54,17 @@ class KeyringDaemon(NamedTuple):
     pid: int = 0
     name: str = ""
     product: str = ""
-    orders_signals: bool = False
+    signals_before_reply: bool = False
     searches_locked: bool = False
     accepts_alias_path: bool = False
-    search_prompts: bool = False
+    prompts_on_locked_search: bool = False
     hides_default: bool = False
     writes_by_prompt: bool = False
     unlocks_by_prompt: bool = False
     returns_empty_if_lost: bool = False
     drops_attributes: bool = False
     delays_writes: bool = False
-    writes_text: bool = False
+    has_plaintext_format: bool = False
     strips_bom: bool = False
     stores_xml: bool = False
     unlock_hint: str = "you will be prompted to unlock it on first use"
@@ -77,7 +78,7 @@ class KeyringDaemon(NamedTuple):
                 name = file.read().strip()
         except OSError:
             name = ""
-        traits = next((traits for prefix, traits in _KINDS.items() if name.startswith(prefix)), cls())
+        traits = next((traits for prefix, traits in _DAEMONS_BY_PROCESS_NAME.items() if name.startswith(prefix)), cls())
         return traits._replace(pid=pid, name=name)
 
     def identify_by_interface(self, interface: str) -> KeyringDaemon:
@@ -116,14 +117,14 @@ class KeyringDaemon(NamedTuple):
 
         What is not UTF-8 is safe: it is written in hexadecimal.
         """
-        if not self.writes_text:
+        if not self.has_plaintext_format:
             return False
         import re
 
         from ...model.utf8 import is_utf8
 
         with value.bytes as view:
-            return re.search(_NOT_A_LINE, view) is not None and is_utf8(view)
+            return re.search(_UNSAFE_IN_TEXT_FILE, view) is not None and is_utf8(view)
 
     def can_store_name(self, ref: Ref) -> bool:
         """Whether the daemon can store this service and this name unchanged."""
@@ -148,7 +149,7 @@ _KWALLET: Final = KeyringDaemon(
 )
 _KEEPASSXC: Final = KeyringDaemon(
     product="KeePassXC",
-    search_prompts=True,
+    prompts_on_locked_search=True,
     hides_default=True,
     writes_by_prompt=True,
     strips_bom=True,
@@ -158,13 +159,13 @@ _KEEPASSXC: Final = KeyringDaemon(
 )
 _GNOME_KEYRING: Final = KeyringDaemon(
     product="GNOME Keyring",
-    orders_signals=True,
+    signals_before_reply=True,
     searches_locked=True,
     accepts_alias_path=True,
     returns_empty_if_lost=True,
-    writes_text=True,
+    has_plaintext_format=True,
 )
-_KINDS: Final = {
+_DAEMONS_BY_PROCESS_NAME: Final = {
     "gnome-keyring": _GNOME_KEYRING,
     "kwalletd": _KWALLET,
     "ksecretd": _KWALLET,  # since KDE Frameworks 6.14

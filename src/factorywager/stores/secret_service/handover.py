@@ -5,8 +5,8 @@ Searching for an entry costs GNOME Keyring more than twice as much as reading it
 
 The paths travel with a *listener*: a bus connection that subscribed to the keyring's signals before the paths were
 found, and that nobody reads in between.  The next process calls the keyring over it.  The keyring sends the signals of
-a change before any later reply (`KeyringDaemon.orders_signals`), so if the reply is the first message, nothing has
-changed.  From then on, the process hears of changes on its own connection (`KnownPaths`).
+a change before any later reply (`KeyringDaemon.signals_before_reply`), so if the reply is the first message, nothing
+has changed.  From then on, the process hears of changes on its own connection (`KnownPaths`).
 
 GNOME Keyring reloads a replaced file without a signal, so the metadata of its files must be unchanged too.
 """
@@ -69,7 +69,7 @@ class PathHandover:
         Args:
             count: how many entries the caller would search for.
         """
-        if count < _MIN_ENTRIES or not connection.daemon.orders_signals:
+        if count < _MIN_ENTRIES or not connection.daemon.signals_before_reply:
             return
         if self._connection is None:
             self._connection = connection
@@ -80,7 +80,7 @@ class PathHandover:
             services[service] = services.pop(service, {})
             connection.paths.adopt(service, services[service])
 
-    def hand_over(self) -> None:
+    def pass_to_next_process(self) -> None:
         """Leave the listener and all known paths for the next process."""
         held, self._held = self._held, None
         if held is None or self._connection is None or not self._connection.paths.is_unchanged(since=0):
@@ -128,7 +128,7 @@ class PathHandover:
             return None
         connection = socket.socket(fileno=descriptors[0])
         connection.setblocking(False)
-        return BlockingBus(connection), _SharedPaths(*marshal.loads(message))  # noqa: S302 - written by `hand_over`
+        return BlockingBus(connection), _SharedPaths(*marshal.loads(message))  # noqa: S302 - written by `pass_to_next_process`
 
 
 def _is_quiet(listener: BlockingBus, owner: str, deadline: Deadline) -> Flow[bool]:

@@ -55,13 +55,13 @@ def search_service(conversation: Conversation, service: str | None) -> Flow[list
 
 def unlock_default_for_search(conversation: Conversation) -> Flow[None]:
     """Unlock the default collection before a search, if a search of locked collections would show a dialog
-    (`KeyringDaemon.search_prompts`).
+    (`KeyringDaemon.prompts_on_locked_search`).
 
     Raises:
         AccessError: it stays locked.
     """
     connection = conversation.connection
-    if connection.daemon.search_prompts:
+    if connection.daemon.prompts_on_locked_search:
         default = yield from connection.default_collection(conversation.deadline)
         if default is not None and _is_locked((yield from conversation.request(api.collection_locked(default)))):
             yield from conversation.unlock([default])
@@ -126,7 +126,7 @@ def choose_items(conversation: Conversation, matches: SearchResult) -> Flow[list
     return matches.unlocked or matches.locked
 
 
-def read_known(connection: KeyringConnection, ref: Ref, deadline: Deadline) -> Flow[Secret | None]:
+def read_by_cached_path(connection: KeyringConnection, ref: Ref, deadline: Deadline) -> Flow[Secret | None]:
     """The value of an entry whose item is known, in one round trip; ``None`` if it has to be searched for.
 
     The reply counts only if the item is still known to be the entry when it arrives (see `KnownPaths`).

@@ -32,7 +32,7 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
             entries.setdefault(ref, []).append(path)
     for ref, items in entries.items():
         if len(items) == 1:
-            connection.remember(ref, items[0], since)
+            connection.cache_path(ref, items[0], since)
     found = {ref: items for ref, items in entries.items() if accepts(ref.name)}
     if len(found) <= 1:
         return [Info(ref.service, ref.name, STORE) for ref in found]

@@ -36,7 +36,7 @@ _PROMPT: Final = "org.freedesktop.Secret.Prompt"
 SCHEMA: Final = "com.oven-sh.bun.Secret"
 _SCHEMA_ATTRIBUTE: Final = "xdg:schema"
 
-SIGNALS: Final = f"type='signal',sender='{BUS_NAME}',interface='{_COLLECTION}'"
+ITEM_SIGNALS: Final = f"type='signal',sender='{BUS_NAME}',interface='{_COLLECTION}'"
 # GNOME Keyring sends no signals for the items of a collection that is deleted.
 COLLECTION_SIGNALS: Final = f"type='signal',sender='{BUS_NAME}',interface='{_SERVICE}'"
 ALL_SIGNALS: Final = f"type='signal',sender='{BUS_NAME}'"
@@ -220,7 +220,7 @@ def item_properties(item: str) -> MethodCall:
 
 def owner_process() -> MethodCall:
     """Asks the bus for the daemon's process ID."""
-    return dbus.call_bus("GetConnectionUnixProcessID", BUS_NAME)
+    return dbus.make_bus_call("GetConnectionUnixProcessID", BUS_NAME)
 
 
 def introspect() -> MethodCall:
@@ -252,7 +252,7 @@ def parse_search_result(reply: IncomingMessage) -> tuple[list[str], list[str]]:
 
 def parse_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
     """Encrypted secrets by item path; the daemon omits items that are locked or gone."""
-    dbus.expect(reply, "a{o(oayays)}")
+    dbus.check_signature(reply, "a{o(oayays)}")
     if reply.little_endian:
         try:
             return _unpack_secrets(reply)
@@ -262,7 +262,7 @@ def parse_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
 
 
 def parse_secret(reply: IncomingMessage) -> EncryptedValue:
-    dbus.expect(reply, "(oayays)")
+    dbus.check_signature(reply, "(oayays)")
     if reply.little_endian:
         try:
             return _unpack_secret(reply)
@@ -350,7 +350,7 @@ def _unpack_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
     Source: D-Bus Specification, "Marshaling": strings and arrays begin with their length at a multiple of 4, dict
     entries and structs at one of 8.
     """
-    raw, position = reply.raw, reply.start
+    raw, position = reply.raw, reply.body_offset
     size = UINT32.unpack_from
     length = size(raw, position)[0]
     position += 4
@@ -379,7 +379,7 @@ def _unpack_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
 
 def _unpack_secret(reply: IncomingMessage) -> EncryptedValue:
     """The body ``(oayays)``, little-endian; as `_unpack_secrets`."""
-    raw, position = reply.raw, reply.start
+    raw, position = reply.raw, reply.body_offset
     size = UINT32.unpack_from
     position = (position + size(raw, position)[0] + 8) & ~3  # behind the session and its NUL
     iv = position + 4

@@ -15,12 +15,12 @@ from urllib.parse import unquote
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.home import data_home
-from ...model.ref import DOCTOR
+from ...model.ref import DOCTOR_SERVICE
 from . import messages as api
 from .connection import encrypt_value
 from .conversation import Conversation
 
-_PROBE: Final = Ref(DOCTOR, "backslash")
+_PROBE: Final = Ref(DOCTOR_SERVICE, "backslash")
 
 
 def find_unsafe_values(conversation: Conversation, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
@@ -63,4 +63,4 @@ def _writes_escapes(conversation: Conversation, collection: str, path: str) -> F
     except (OSError, ValueError):  # it is being replaced
         return False
     finally:
-        conversation.connection.bus.post(api.delete_item(item))
+        conversation.connection.bus.send_without_reply(api.delete_item(item))

@@ -1,8 +1,9 @@
 """`KnownPaths`: caches the D-Bus path of each entry's item until the daemon signals a change.
 
-Some daemons send a change's signals before replying to any later call (`KeyringDaemon.orders_signals`), and the bus
-preserves the order of one sender's messages. So a reply proves that all earlier changes have been received, and a path
-that is still cached at that point still belongs to the same entry. `states.ITEM_TRANSITIONS` lists an item's states.
+Some daemons send a change's signals before replying to any later call (`KeyringDaemon.signals_before_reply`), and the
+bus preserves the order of one sender's messages. So a reply proves that all earlier changes have been received, and a
+path that is still cached at that point still belongs to the same entry. `states.ITEM_TRANSITIONS` lists an item's
+states.
 """
 
 from __future__ import annotations

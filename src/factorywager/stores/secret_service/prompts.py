@@ -138,7 +138,7 @@ class DaemonPrompts:
         finally:
             self._transition(event)
             connection.bus.router.unsubscribe(subscription)
-            connection.bus.post(dbus.remove_match(rule))
+            connection.bus.send_without_reply(dbus.remove_match(rule))
         if event == "daemon replaced":
             raise UnavailableError("the keyring service stopped while its prompt was open", store=STORE)
         if event == "dismissed":

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...errors import DeadlineError, LockedError, StoreError, again
 from ...flow import Deadline, Request
-from ...system.bus.connection import NO_ANSWER, Bus
+from ...system.bus.connection import NO_RESPONSE_MESSAGE, Bus
 from ...system.bus.wire.message import MethodCall
 from ...system.bus.wire.received import IncomingMessage
 from . import messages as api
@@ -102,7 +102,7 @@ class ReadBatcher:
         self._waiting_threads += 1
         try:
             if not self._condition.wait(deadline.remaining()):
-                raise deadline.error(NO_ANSWER)
+                raise deadline.error(NO_RESPONSE_MESSAGE)
         finally:
             self._waiting_threads -= 1
 
@@ -120,7 +120,7 @@ class ReadBatcher:
         pending = self._join(path)
         wakeup = Wakeup(loop)
         pending.wakeups.append(wakeup)
-        await wakeup.wait(deadline, NO_ANSWER)
+        await wakeup.wait(deadline, NO_RESPONSE_MESSAGE)
         return pending.result()
 
     def _send_batches(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -128,7 +128,7 @@ class ReadBatcher:
         # Each call by itself, so that the values of one are decrypted while the daemon works on the next.
         for start in range(0, len(waiting), MAX_SECRETS_PER_CALL):
             call = _BatchCall(self, loop, dict(waiting[start : start + MAX_SECRETS_PER_CALL]), self._until)
-            if call.bus.accepts(1):
+            if call.bus.can_send(1):
                 call.send()
             else:
                 task = loop.create_task(call.send_in_turn())

@@ -12,7 +12,7 @@ from ..store import Options, Terms
 from . import messages as api
 from .connection import KeyringConnections
 from .conversation import Conversation, drop_if_truncated, run_conversation
-from .items import SearchResult, choose_items, delete_item, read_entry, read_known, search
+from .items import SearchResult, choose_items, delete_item, read_by_cached_path, read_entry, search
 from .prompts import DaemonPrompts
 from .translate import STORE, StaleSessionError, VanishedError
 
@@ -53,7 +53,7 @@ class SecretServiceStore:
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
         def act(conversation: Conversation) -> Flow[Secret | None]:
             connection = conversation.connection
-            known = yield from read_known(connection, ref, terms.deadline)
+            known = yield from read_by_cached_path(connection, ref, terms.deadline)
             if known is not None:
                 return known
             since = connection.paths.position
@@ -64,7 +64,7 @@ class SecretServiceStore:
             yield from conversation.unlock([path for path in paths if path in matches.locked])
             secret = yield from read_entry(conversation, ref, paths, since)
             if len(matches.all) == 1:
-                connection.remember(ref, paths[0], since)
+                connection.cache_path(ref, paths[0], since)
             return secret
 
         return self._run(act, terms)
@@ -166,7 +166,7 @@ class SecretServiceStore:
         from .changes import SignalStamps
 
         def act(conversation: Conversation) -> Flow[Stamps | None]:
-            if not conversation.connection.daemon.orders_signals:
+            if not conversation.connection.daemon.signals_before_reply:
                 return None
             stamps: Stamps = yield Work(lambda: SignalStamps.start(terms.deadline), terms.deadline)
             return stamps

@@ -34,7 +34,7 @@ class VanishedError(Exception):
     """The D-Bus object that was called no longer exists."""
 
 
-_STALE = frozenset(
+_STALE_SESSION_ERRORS = frozenset(
     {
         "org.freedesktop.Secret.Error.NoSession",
         # The daemon ended between receiving the call and answering it; it may or may not have acted.
@@ -56,7 +56,7 @@ _VANISHED = frozenset(
         "org.freedesktop.DBus.Error.UnknownMethod",
     }
 )
-_ABSENT = frozenset(
+_NO_DAEMON_ERRORS = frozenset(
     {
         "org.freedesktop.DBus.Error.ServiceUnknown",
         "org.freedesktop.DBus.Error.NameHasNoOwner",
@@ -65,8 +65,8 @@ _ABSENT = frozenset(
         "org.freedesktop.DBus.Error.Spawn.ExecFailed",
     }
 )
-_GONE = frozenset({"org.freedesktop.DBus.Error.Disconnected", "org.freedesktop.DBus.Error.NoServer"})
-_SLOW = frozenset({"org.freedesktop.DBus.Error.Timeout", "org.freedesktop.DBus.Error.TimedOut"})
+_DISCONNECTED_ERRORS = frozenset({"org.freedesktop.DBus.Error.Disconnected", "org.freedesktop.DBus.Error.NoServer"})
+_TIMEOUT_ERRORS = frozenset({"org.freedesktop.DBus.Error.Timeout", "org.freedesktop.DBus.Error.TimedOut"})
 
 
 def check_reply(reply: IncomingMessage) -> IncomingMessage:
@@ -79,7 +79,7 @@ def check_reply(reply: IncomingMessage) -> IncomingMessage:
     name = dbus.error_name(reply)
     if name is None:
         return reply
-    if name in _STALE or (name in _VANISHED and dbus.error_text(reply).startswith(_LOST_SESSION)):
+    if name in _STALE_SESSION_ERRORS or (name in _VANISHED and dbus.error_text(reply).startswith(_LOST_SESSION)):
         raise StaleSessionError(name)
     if name in _VANISHED:
         raise VanishedError(name)
@@ -98,16 +98,16 @@ def translate(name: str, text: str) -> FactoryWagerError:  # noqa: PLR0911 - a t
             hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
             store=STORE,
         )
-    if name in _ABSENT:
+    if name in _NO_DAEMON_ERRORS:
         return UnavailableError("no keyring service is running", hint=NO_DAEMON_HINT, store=STORE)
-    if name in _GONE:
+    if name in _DISCONNECTED_ERRORS:
         return UnavailableError.for_now(
             "lost the connection to the D-Bus session bus", hint=NO_DAEMON_HINT, store=STORE
         )
     if name.startswith("org.freedesktop.DBus.Error.Spawn."):
         # It is installed, and may hold the user's entries: a reason to repair it, not to write elsewhere.
         return UnavailableError.for_now("the keyring service failed to start", hint=_START_HINT, store=STORE)
-    if name in _SLOW:
+    if name in _TIMEOUT_ERRORS:
         return DeadlineError(
             "the keyring service did not respond", hint="run `fw doctor` to check whether it is stuck", store=STORE
         )

@@ -81,7 +81,7 @@ class ItemWatch:
                 return Change(kind, ref.service, ref.name, STORE)
 
     def close(self) -> None:
-        self._connection.bus.end(self._subscription)
+        self._connection.bus.end_subscription(self._subscription)
 
     def _learn(self, paths: list[str], deadline: Deadline) -> Flow[None]:
         for item in (yield from describe_items(self._connection, paths, deadline)):

@@ -142,11 +142,11 @@ def _write(
         acknowledged |= {ref.name for ref, (reply, _) in replies_by_ref.items() if _is_stored(reply)}
     created = {ref: reply for ref, (reply, _) in replies_by_ref.items() if reply is not None}
     matching = {ref: reply for ref, (_, reply) in replies_by_ref.items() if reply is not None}
-    if not _is_undisturbed(connection, known, created, since):
+    if not _has_only_own_changes(connection, known, created, since):
         searches = yield from conversation.request_all([api.search(api.attributes(ref)) for ref in known])
         matching |= zip(known, searches, strict=True)
     for ref in known.keys() - matching.keys():
-        connection.remember(ref, known[ref], max(reply.position for reply in created.values()))
+        connection.cache_path(ref, known[ref], max(reply.position for reply in created.values()))
     outcomes: dict[str, StoreError | None] = {}
     for ref, reply in created.items():
         outcomes[ref.name] = yield from _attempt(_finish(conversation, ref, reply, matching.get(ref)))
@@ -164,7 +164,7 @@ def _is_stored(created: IncomingMessage | None) -> bool:
     return item != api.NO_PATH and prompt == api.NO_PATH
 
 
-def _is_undisturbed(
+def _has_only_own_changes(
     connection: KeyringConnection, known: Mapping[Ref, str], created: Mapping[Ref, IncomingMessage], since: int
 ) -> bool:
     """Whether each known item was replaced, and after ``since`` no item has changed but by these creations."""
@@ -203,7 +203,7 @@ def _finish(
     if duplicates:
         yield from conversation.request_all([api.delete_item(path) for path in duplicates])
     elif [*unlocked, *locked] == [item]:
-        connection.remember(ref, item, matching.position)
+        connection.cache_path(ref, item, matching.position)
 
 
 def _write_to_keepassxc(conversation: Conversation, collection: str, ref: Ref, value: Secret) -> Flow[None]:

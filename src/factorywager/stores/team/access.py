@@ -21,12 +21,12 @@ from ...flow import Flow, Lock, Work, forks
 from ...flow.abandoned_calls import run_after_abandoned_calls
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import TEAM, format_ref_arguments
+from ...model.ref import TEAM_KEYS_SERVICE, format_ref_arguments
 from ..store import PLAIN, Store, Terms
 from . import storage
 from .file import (
-    FILE,
     STORE,
+    TEAM_FILE_NAME,
     LineNames,
     TeamFileContents,
     decode_keys,
@@ -35,8 +35,8 @@ from .file import (
     make_damage_error,
     parse_line_names,
 )
-from .identity import IDENTITY, TeamIdentity, needs_plugin, read_team_identities
-from .opened import OpenTeam, encrypt_keys_to_members
+from .identity import IDENTITY_REF, TeamIdentity, needs_plugin, read_team_identities
+from .opened import UnlockedTeamFile, encrypt_keys_to_members
 
 if TYPE_CHECKING:
     from contextlib import ExitStack
@@ -78,7 +78,7 @@ class TeamAccess:
         """Whether there is a file."""
         return os.path.lexists(self.path)
 
-    def mentions(self, names: Iterable[LineNames], terms: Terms) -> Flow[bool]:
+    def has_any_entry(self, names: Iterable[LineNames], terms: Terms) -> Flow[bool]:
         """Whether the file has lines about any of these entries, which can be seen without a key.
 
         Raises:
@@ -87,7 +87,7 @@ class TeamAccess:
         _, contents = yield from self._read_contents(self.path, terms)
         return bool(contents.damaged) or not contents.lines.keys().isdisjoint(names)
 
-    def read(self, terms: Terms) -> Flow[OpenTeam]:
+    def read(self, terms: Terms) -> Flow[UnlockedTeamFile]:
         """The file, opened.
 
         Raises:
@@ -100,17 +100,17 @@ class TeamAccess:
         if self._opened is None or self._opened[0] != contents.envelopes:
             identities = yield from self.identities(terms)
             keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
-            self._trusted_key = yield from self._recall(_trusted_key_ref(path), terms)
+            self._trusted_key = yield from self._read_local_record(_trusted_key_ref(path), terms)
             if self._is_outdated(keys):
-                previous_ids = (yield from self._recall(_previous_keys_ref(path), terms)) or ""
+                previous_ids = (yield from self._read_local_record(_previous_keys_ref(path), terms)) or ""
                 if next(iter(keys)) not in previous_ids.split():
                     raise _make_untrusted_key_error(path)
                 warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
             self._opened = contents.envelopes, keys, public
-        return OpenTeam(raw, contents, *self._opened[1:])
+        return UnlockedTeamFile(raw, contents, *self._opened[1:])
 
     def write(
-        self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms, *, dry_run: bool = False
+        self, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms, *, dry_run: bool = False
     ) -> Flow[T]:
         """Change the file in one step, while no other process does.
 
@@ -126,13 +126,13 @@ class TeamAccess:
         locks = yield from self._acquire_write_lock(path, terms)
         try:
             opened = yield from self._read_for_write(path, terms)
-            yield from self._remember(path, opened, terms)
+            yield from self._save_trusted_key(path, opened, terms)
             contents, result = change(opened)
             if contents is not opened.contents:
                 if len(contents.envelopes) > 1:  # two branches have each added a member
                     members = opened.members().values()
                     # Only a change of members may run the plugins that the file names.
-                    if not any(needs_plugin(key) for line in members for key in line.publics):
+                    if not any(needs_plugin(key) for line in members for key in line.public_keys):
                         contents = encrypt_keys_to_members(contents, opened.keys.values(), members)
                 yield Work(lambda: storage.replace(path, opened.raw, encode_team_file(contents)), terms.deadline)
         finally:
@@ -169,11 +169,12 @@ class TeamAccess:
                 except CorruptError:
                     raise CorruptError(
                         f"no readable keys in {path} or in its last committed version",
-                        hint=f"look for an intact version with `git log -p {FILE}`, or ask another member for their "
+                        hint=f"look for an intact version with `git log -p {TEAM_FILE_NAME}`, or ask another member "
+                        f"for their "
                         f"copy",
                         store=STORE,
                     ) from None
-            current = OpenTeam(raw, contents, keys, public)
+            current = UnlockedTeamFile(raw, contents, keys, public)
             intact = {names: lines for names, lines in contents.lines.items() if current.is_intact(lines)}
             intact_committed = {
                 names: lines for names, lines in committed_contents.lines.items() if current.is_intact(lines)
@@ -213,11 +214,11 @@ class TeamAccess:
             run_after_abandoned_calls(locks.close)
             self._writing.release()
 
-    def remember(self, terms: Terms) -> Flow[None]:
+    def trust_current_key(self, terms: Terms) -> Flow[None]:
         """Save the current team key's ID in the user's store. From now on, only that key and its successors are
         trusted.
         """
-        yield from self._remember(self.path, (yield from self.read(terms)), terms)
+        yield from self._save_trusted_key(self.path, (yield from self.read(terms)), terms)
 
     def identities(self, terms: Terms, generate: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
         """This user's identities; there is at least one.
@@ -236,17 +237,17 @@ class TeamAccess:
             )
             return found
         store = yield from self._store(terms)
-        key = yield from store.get(IDENTITY, terms)
+        key = yield from store.get(IDENTITY_REF, terms)
         if key is None and generate is not None:
-            yield from store.set(IDENTITY, generate(), terms, PLAIN)
-            key = yield from store.get(IDENTITY, terms)
+            yield from store.set(IDENTITY_REF, generate(), terms, PLAIN)
+            key = yield from store.get(IDENTITY_REF, terms)
         if key is None:
             raise NotFoundError(
                 "you do not have a team key yet",
                 hint="run `fw team key` to create one, then ask a member to add you with `fw team add`",
                 store=STORE,
             )
-        return read_team_identities(key, f"the secret {IDENTITY} in the {store.name} store", may_prompt=False)
+        return read_team_identities(key, f"the secret {IDENTITY_REF} in the {store.name} store", may_prompt=False)
 
     def locate_record_key(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
         """Return the store and entry that hold the key for this user's records about the team's secrets.
@@ -256,7 +257,7 @@ class TeamAccess:
         """
         opened = yield from self.read(terms)
         first = list(opened.keys)[-1]  # which stays the same when a member leaves
-        return (yield from self._store(terms)), Ref(TEAM, f"{first}/{ref.name}")
+        return (yield from self._store(terms)), Ref(TEAM_KEYS_SERVICE, f"{first}/{ref.name}")
 
     def after_fork(self) -> None:
         """Forget the parent's keys, and replace the lock, which a thread of the parent may hold."""
@@ -290,7 +291,7 @@ class TeamAccess:
             self._writing.release()
             raise
 
-    def _read_for_write(self, path: str, terms: Terms) -> Flow[OpenTeam]:
+    def _read_for_write(self, path: str, terms: Terms) -> Flow[UnlockedTeamFile]:
         """The file, opened to change it.
 
         Raises:
@@ -300,7 +301,8 @@ class TeamAccess:
         if self._is_outdated(opened.keys):
             raise ConflictError(
                 f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
-                hint=f"get the current version with `git checkout BRANCH -- {FILE}`; to keep using this one, run `fw "
+                hint=f"get the current version with `git checkout BRANCH -- {TEAM_FILE_NAME}`; to keep using this one, "
+                f"run `fw "
                 f"delete --internal {format_ref_arguments(_trusted_key_ref(path))}`",
                 store=STORE,
             )
@@ -310,7 +312,7 @@ class TeamAccess:
         """Whether the key that this user has seen last is not among these."""
         return self._trusted_key is not None and self._trusted_key not in keys
 
-    def _remember(self, path: str, opened: OpenTeam, terms: Terms) -> Flow[None]:
+    def _save_trusted_key(self, path: str, opened: UnlockedTeamFile, terms: Terms) -> Flow[None]:
         current, *previous = opened.keys
         if self._settings.team_identity_file or self._trusted_key == current:
             return  # a machine without a store of its own, or nothing new
@@ -320,7 +322,7 @@ class TeamAccess:
         yield from store.set(_trusted_key_ref(path), Secret(current), terms, PLAIN)
         self._trusted_key = current
 
-    def _recall(self, ref: Ref, terms: Terms) -> Flow[str | None]:
+    def _read_local_record(self, ref: Ref, terms: Terms) -> Flow[str | None]:
         """Read one of the team's records from this user's own store."""
         if self._settings.team_identity_file:
             return None
@@ -361,7 +363,9 @@ def _decrypt_team_keys(
     if not texts:
         if contents.damaged or not contents.envelopes:
             where = (
-                f"line {min(contents.damaged)} of {FILE} is damaged" if contents.damaged else f"{FILE} contains no keys"
+                f"line {min(contents.damaged)} of {TEAM_FILE_NAME} is damaged"
+                if contents.damaged
+                else f"{TEAM_FILE_NAME} contains no keys"
             )
             error = error or make_damage_error(where)
         if error is not None:
@@ -375,7 +379,7 @@ def _decrypt_team_keys(
     found = sorted(((decode_keys(text), public) for text, public in texts), key=lambda each: len(each[0]))
     if any(not keys.keys() <= found[-1][0].keys() for keys, _ in found):
         raise CorruptError(
-            f"{FILE} contains two conflicting team keys",
+            f"{TEAM_FILE_NAME} contains two conflicting team keys",
             hint="this happens when two branches each remove a member. Keep one branch's file (`git checkout "
             "--ours`), remove the other member again, then set any secrets that the other branch changed",
             store=STORE,
@@ -384,13 +388,13 @@ def _decrypt_team_keys(
 
 
 def _trusted_key_ref(path: str) -> Ref:
-    return Ref(TEAM, path.encode(errors="backslashreplace").decode())
+    return Ref(TEAM_KEYS_SERVICE, path.encode(errors="backslashreplace").decode())
 
 
 def _previous_keys_ref(path: str) -> Ref:
     """Names the keys that the team had before the one in the entry `_trusted_key_ref`."""
     ref = _trusted_key_ref(path)
-    return Ref(TEAM, f"{ref.name} before")
+    return Ref(TEAM_KEYS_SERVICE, f"{ref.name} before")
 
 
 def _make_untrusted_key_error(path: str) -> AuthenticationError:

@@ -13,9 +13,19 @@ from ...model.named_tuple import NamedTuple
 from ...model.suggestions import suggest_name
 from ..store import Terms
 from .access import TeamAccess
-from .file import FILE, STORE, LineNames, TeamFileContents, TeamLine, compute_key_id, encrypt_line, join_keys, new_key
+from .file import (
+    STORE,
+    TEAM_FILE_NAME,
+    LineNames,
+    TeamFileContents,
+    TeamLine,
+    compute_key_id,
+    encrypt_line,
+    join_keys,
+    new_key,
+)
 from .identity import check_public_keys, generate_identity
-from .opened import OpenTeam, decrypt_value, encrypt_keys_to_members
+from .opened import UnlockedTeamFile, decrypt_value, encrypt_keys_to_members
 
 T = TypeVar("T")
 
@@ -99,12 +109,12 @@ class TeamAdmin:
         if self._dry_run or public is None:
             return
         key = new_key()
-        opened = OpenTeam(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public)
+        opened = UnlockedTeamFile(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public)
         line = opened.build_replacement(TeamLine((name,), by=name, public=public))
         yield from self._access.create(
             encrypt_keys_to_members(opened.contents.with_lines([line]), [key], [line]), terms
         )
-        yield from self._access.remember(terms)
+        yield from self._access.trust_current_key(terms)
 
     def status(self, terms: Terms) -> Flow[TeamStatus]:
         """The members of the team, and the entries that need attention."""
@@ -122,7 +132,7 @@ class TeamAdmin:
         """
         publics = check_public_keys(public).splitlines()
 
-        def change(opened: OpenTeam) -> tuple[TeamFileContents, None]:
+        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, None]:
             members = opened.members()
             if name in members:
                 raise ConflictError(
@@ -130,7 +140,7 @@ class TeamAdmin:
                     hint="to change a member's key, remove the member and add them again",
                     store=STORE,
                 )
-            other = next((each for each, line in members.items() if {*line.publics} & {*publics}), None)
+            other = next((each for each, line in members.items() if {*line.public_keys} & {*publics}), None)
             if other is not None:
                 raise ConflictError(
                     f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
@@ -150,7 +160,7 @@ class TeamAdmin:
             ArgumentValueError: it is the last one, or the member who asks.
         """
 
-        def change(opened: OpenTeam) -> tuple[TeamFileContents, None]:
+        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, None]:
             members = opened.members()
             if members.pop(name, None) is None:
                 suggestion = suggest_name(name, members)
@@ -180,7 +190,7 @@ class TeamAdmin:
         """
         if committed is None and not self._access.exists:
             raise UnavailableError(
-                f"{FILE} not found in this directory, its parents or the last git commit",
+                f"{TEAM_FILE_NAME} not found in this directory, its parents or the last git commit",
                 hint="run `fw team init NAME` to create a team",
                 store=STORE,
             )
@@ -211,14 +221,14 @@ class TeamAdmin:
             )
         return decrypt_value(opened, max(lines, key=lambda each: each.at))
 
-    def _change(self, change: Callable[[OpenTeam], tuple[TeamFileContents, T]], terms: Terms) -> Flow[T]:
+    def _change(self, change: Callable[[UnlockedTeamFile], tuple[TeamFileContents, T]], terms: Terms) -> Flow[T]:
         result = yield from self._access.write(change, terms, dry_run=self._dry_run)
         if not self._dry_run:
-            yield from self._access.remember(terms)
+            yield from self._access.trust_current_key(terms)
         return result
 
 
-def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
+def _rekey(opened: UnlockedTeamFile, leaving: str) -> TeamFileContents:
     """Re-encrypt everything with a new key, which the departing member does not get.
 
     The envelope also has the previous keys, so that lines which other branches encrypted with them stay readable.
@@ -238,11 +248,13 @@ def _rekey(opened: OpenTeam, leaving: str) -> TeamFileContents:
 
 def _record_member(contents: TeamFileContents, line: TeamLine) -> TeamFileContents:
     """Return the contents with a member's new line, keeping the removals of keys that the member has lost."""
-    lost = [each for each in contents.lines.get(line.names, ()) if each.gone and {*each.publics} - {*line.publics}]
+    lost = [
+        each for each in contents.lines.get(line.names, ()) if each.gone and {*each.public_keys} - {*line.public_keys}
+    ]
     return contents._replace(lines={**contents.lines, line.names: (line, *lost)})
 
 
-def _reencrypt(opened: OpenTeam, line: TeamLine, key: LockedBuffer) -> TeamLine:
+def _reencrypt(opened: UnlockedTeamFile, line: TeamLine, key: LockedBuffer) -> TeamLine:
     value = opened.decrypt(line)
     try:
         return encrypt_line(line, value.view, key)
@@ -250,15 +262,15 @@ def _reencrypt(opened: OpenTeam, line: TeamLine, key: LockedBuffer) -> TeamLine:
         value.wipe()
 
 
-def _build_status(path: str, opened: OpenTeam) -> TeamStatus:
-    members = sorted(opened.members(all_of_them=False).values())
+def _build_status(path: str, opened: UnlockedTeamFile) -> TeamStatus:
+    members = sorted(opened.members(strict=False).values())
     people = {names: _list_current_lines(opened, names) for names in opened.contents.lines if len(names) == 1}
     former = [line for lines in people.values() for line in lines if line.gone]
-    known = {key for line in members for key in line.publics}
+    known = {key for line in members for key in line.public_keys}
     # whoever came back with a new key may have lost the former one
     removals = [line for names, lines in people.items() if lines for line in opened.contents.lines[names] if line.gone]
     last_removal = max(
-        (line.at for line in removals if not (line.publics and known.issuperset(line.publics))), default=""
+        (line.at for line in removals if not (line.public_keys and known.issuperset(line.public_keys))), default=""
     )
     exposed, conflicts = [], []
     for names in sorted(names for names in opened.contents.lines if len(names) == 2):
@@ -271,8 +283,8 @@ def _build_status(path: str, opened: OpenTeam) -> TeamStatus:
     return TeamStatus(path, opened.find_own_name(), members, former, exposed, conflicts, opened.list_damage())
 
 
-def _list_current_lines(opened: OpenTeam, names: LineNames) -> Sequence[TeamLine]:
-    """The lines that count; none if one is damaged, which `OpenTeam.list_damage` reports."""
+def _list_current_lines(opened: UnlockedTeamFile, names: LineNames) -> Sequence[TeamLine]:
+    """The lines that count; none if one is damaged, which `UnlockedTeamFile.list_damage` reports."""
     try:
         return opened.current_lines(names)
     except CorruptError:

@@ -33,11 +33,11 @@ from ...model.named_tuple import NamedTuple
 from ...model.stored_format import StoredFormat
 
 STORE: Final = "team"  # as `--store` and errors spell it
-FILE: Final = "factorywager.team"
+TEAM_FILE_NAME: Final = "factorywager.team"
 MAX_FILE_SIZE: Final = 64 << 20  # bytes of a file
 
 _FORMAT_KEY: Final = "factorywager-team"
-_FORMAT: Final = StoredFormat(FILE, 1)
+_FORMAT: Final = StoredFormat(TEAM_FILE_NAME, 1)
 _CONFLICT_MARKERS: Final = (
     b"<<<<<<<",
     b"=======",
@@ -92,7 +92,7 @@ class TeamLine(NamedTuple):
     sealed: bytes = b""
 
     @property
-    def publics(self) -> list[str]:
+    def public_keys(self) -> list[str]:
         """The public keys of a member."""
         return (self.public or "").removeprefix(_MULTI_KEY_MARKER).splitlines()
 
@@ -200,7 +200,7 @@ def decode_team_file(raw: bytes) -> TeamFileContents:
             damaged[number] = row
     if version is None:
         if not (envelopes or lines):
-            raise make_damage_error(f"{FILE} is not a valid team file")
+            raise make_damage_error(f"{TEAM_FILE_NAME} is not a valid team file")
         first = min(damaged, default=1)
         damaged[first] = b""  # the next write recreates this line
     return TeamFileContents(tuple(envelopes), {names: tuple(each) for names, each in lines.items()}, damaged)
@@ -219,7 +219,7 @@ def make_damage_error(message: str) -> CorruptError:
     """The error for something in the file that cannot be read."""
     hint = (
         f"run `fw team repair` to restore it from the last git commit, or look for an older version with `git log "
-        f"-p {FILE}`"
+        f"-p {TEAM_FILE_NAME}`"
     )
     return CorruptError(message, hint=hint, store=STORE)
 
@@ -287,7 +287,7 @@ def decode_keys(text: bytes) -> dict[str, LockedBuffer]:
     except ValueError:
         found.clear()
     if not found:
-        raise make_damage_error(f"the keys in {FILE} are damaged")
+        raise make_damage_error(f"the keys in {TEAM_FILE_NAME} are damaged")
     return found
 
 

@@ -22,15 +22,15 @@ from ...errors import (
 )
 from ...model import Ref, Secret
 from ...model.named_tuple import NamedTuple
-from ...model.ref import TEAM
+from ...model.ref import TEAM_KEYS_SERVICE
 from ..provider import KeyPrompt
-from .file import FILE, STORE, make_damage_error
+from .file import STORE, TEAM_FILE_NAME, make_damage_error
 
 if TYPE_CHECKING:
     from ...formats.age.plugins import PluginIdentity, PluginRecipient
     from ...system.age_plugin import AgePlugin
 
-IDENTITY: Final = Ref(TEAM, "identity")  # where the user's own store keeps it
+IDENTITY_REF: Final = Ref(TEAM_KEYS_SERVICE, "identity")  # where the user's own store keeps it
 MAX_RSA_BITS: Final = 4096  # rage's limit
 
 
@@ -60,7 +60,7 @@ class TeamIdentity(NamedTuple):
         except age.DecryptError as error:
             if "matching" in str(error):  # rage's `DecryptError::NoMatchingKeys`; pyrage has one class for all
                 return None
-            raise make_damage_error(f"the keys in {FILE} are damaged") from None
+            raise make_damage_error(f"the keys in {TEAM_FILE_NAME} are damaged") from None
         return plaintext
 
 
@@ -94,9 +94,9 @@ def read_team_identities(key: Secret, where: str, *, may_prompt: bool) -> Sequen
     def ask() -> Sequence[bytes]:
         from ..vault.passphrase_file import reveal_unicode_variants
 
-        if KeyPrompt.ask is not None and may_prompt:
+        if KeyPrompt.ask_passphrase is not None and may_prompt:
             with suppress(InteractionNotAllowedError):
-                return reveal_unicode_variants(KeyPrompt.ask(where))
+                return reveal_unicode_variants(KeyPrompt.ask_passphrase(where))
         raise AuthenticationError(
             f"{where} is protected by a passphrase, but prompting is not possible",
             hint="run `fw` in a terminal, or set FACTORYWAGER_TEAM_IDENTITY_FILE to a key without a passphrase",
@@ -179,7 +179,7 @@ def _open_with_plugin(envelope: bytes, plugin: AgePlugin) -> bytes | None:
     try:
         return decrypt(envelope, [plugin])
     except CorruptError:
-        raise make_damage_error(f"the keys in {FILE} are damaged") from None
+        raise make_damage_error(f"the keys in {TEAM_FILE_NAME} are damaged") from None
     except AuthenticationError as error:
         if error.hint is not None:  # a wrong PIN, as opposed to another member's key
             raise

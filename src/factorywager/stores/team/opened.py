@@ -1,4 +1,4 @@
-"""`OpenTeam`: a team file together with its decrypted keys."""
+"""`UnlockedTeamFile`: a team file together with its decrypted keys."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from ...model import Secret
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from .file import (
-    FILE,
     STORE,
+    TEAM_FILE_NAME,
     LineNames,
     TeamFileContents,
     TeamLine,
@@ -28,7 +28,7 @@ from .identity import encrypt_envelope
 _NOTHING: Final = memoryview(b"")
 
 
-class OpenTeam(NamedTuple):
+class UnlockedTeamFile(NamedTuple):
     """A team file that a member has unlocked.
 
     Attributes:
@@ -89,19 +89,19 @@ class OpenTeam(NamedTuple):
         """
         return line.key == next(iter(self.keys))
 
-    def members(self, *, all_of_them: bool = True) -> dict[str, TeamLine]:
+    def members(self, *, strict: bool = True) -> dict[str, TeamLine]:
         """The members of the team, by name.
 
         Args:
-            all_of_them: whether a damaged line is an error.  If it were left out, its member would lose access when the
+            strict: whether a damaged line is an error.  If it were left out, its member would lose access when the
                 keys are re-encrypted.
         """
-        if all_of_them and self.contents.damaged:
-            raise make_damage_error(f"line {min(self.contents.damaged)} of {FILE} is damaged")
+        if strict and self.contents.damaged:
+            raise make_damage_error(f"line {min(self.contents.damaged)} of {TEAM_FILE_NAME} is damaged")
         found = {}
         for names in self.contents.lines:
             if len(names) == 1:
-                with nullcontext() if all_of_them else suppress(CorruptError):
+                with nullcontext() if strict else suppress(CorruptError):
                     lines = [
                         line for line in self.current_lines(names) if not line.gone and self.uses_current_key(line)
                     ]
@@ -110,12 +110,12 @@ class OpenTeam(NamedTuple):
 
     def find_own_name(self) -> str:
         """The name of the member who has opened it."""
-        members = self.members(all_of_them=False)
-        return next((name for name, line in members.items() if self.public in line.publics), "?")
+        members = self.members(strict=False)
+        return next((name for name, line in members.items() if self.public in line.public_keys), "?")
 
     def list_damage(self) -> list[str]:
         """The parts of the file that cannot be read."""
-        found = [f"line {number} of {FILE} is damaged" for number in self.contents.damaged]
+        found = [f"line {number} of {TEAM_FILE_NAME} is damaged" for number in self.contents.damaged]
         for names, lines in self.contents.lines.items():
             try:
                 for line in lines:
@@ -140,11 +140,11 @@ def encrypt_keys_to_members(
     contents: TeamFileContents, keys: Iterable[LockedBuffer], members: Iterable[TeamLine]
 ) -> TeamFileContents:
     """Return the contents with the team's keys encrypted to these members."""
-    publics = {key: line.names[0] for line in members for key in line.publics}
+    publics = {key: line.names[0] for line in members for key in line.public_keys}
     return contents._replace(envelopes=(encrypt_envelope(encode_keys(keys), publics),))
 
 
-def decrypt_value(opened: OpenTeam, line: TeamLine) -> Secret:
+def decrypt_value(opened: UnlockedTeamFile, line: TeamLine) -> Secret:
     """The value that a line holds."""
     return Secret.adopt(opened.decrypt(line), parse_time(line.expires))
 

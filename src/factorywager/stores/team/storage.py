@@ -10,19 +10,19 @@ from typing import Final
 from ...errors import ConflictError, NotFoundError, PlatformError, UnavailableError
 from ...flow import Deadline, Flow
 from ...model import Secret
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 from ...system.files import lock
 from ...system.files.descriptor import FileErrors
 from ...system.files.exchange import FileDraft, read_if_exists
-from ...system.files.private import make_directory, read_private
-from ...system.files.reading import FileKind, read_owned
+from ...system.files.private import make_private_directory, read_private
+from ...system.files.reading import FileKind, read_trusted_file
 from ...system.files.writing import append, write_atomically
 from ...system.repositories import find_worktree_root, list_search_path
-from .file import FILE, MAX_FILE_SIZE, STORE
+from .file import MAX_FILE_SIZE, STORE, TEAM_FILE_NAME
 
-_FAILURES: Final = FileErrors(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
-_KIND: Final = FileKind("a team file", MAX_FILE_SIZE, _FAILURES)
-_ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FAILURES)
+_FILE_ERRORS: Final = FileErrors(STORE, {ConflictError: "try again", NotFoundError: "check the path for typos"})
+_TEAM_FILE_KIND: Final = FileKind("a team file", MAX_FILE_SIZE, _FILE_ERRORS)
+_ATTRIBUTES: Final = FileKind("a .gitattributes file", 1 << 20, _FILE_ERRORS)
 _MODE: Final = 0o644
 _MAX_KEY_SIZE: Final = 1 << 16  # bytes
 
@@ -36,16 +36,16 @@ def find(place: str) -> str:
     """
     start = os.path.abspath(place)
     if place:
-        return os.path.join(start, FILE) if os.path.isdir(start) else start
-    paths = (os.path.join(directory, FILE) for directory in list_search_path(start))
-    return next(filter(os.path.lexists, paths), os.path.join(start, FILE))
+        return os.path.join(start, TEAM_FILE_NAME) if os.path.isdir(start) else start
+    paths = (os.path.join(directory, TEAM_FILE_NAME) for directory in list_search_path(start))
+    return next(filter(os.path.lexists, paths), os.path.join(start, TEAM_FILE_NAME))
 
 
 def format_store_name(directory: str) -> str:
     """The value of ``--store`` that opens the team file of a project's directory from the current one."""
     cwd = os.path.join(os.getcwd(), "")
-    paths = (os.path.join(each, FILE) for each in list_search_path(directory))
-    path = next(filter(os.path.lexists, paths), os.path.join(directory, FILE))
+    paths = (os.path.join(each, TEAM_FILE_NAME) for each in list_search_path(directory))
+    path = next(filter(os.path.lexists, paths), os.path.join(directory, TEAM_FILE_NAME))
     return STORE if cwd.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
 
 
@@ -54,10 +54,10 @@ def read(path: str) -> bytes:
 
     Raises:
         UnavailableError: there is no such file.
-        AccessDeniedError: another user may have planted it; see `read_owned`.
+        AccessDeniedError: another user may have planted it; see `read_trusted_file`.
         TooLongError: it is over the limit.
     """
-    raw = read_owned(path, MAX_FILE_SIZE + 1, _FAILURES, found_from=os.curdir)
+    raw = read_trusted_file(path, MAX_FILE_SIZE + 1, _FILE_ERRORS, found_from=os.curdir)
     if (
         raw is None and (top := find_worktree_root(os.path.dirname(path))) is not None
     ):  # a branch from before the team began
@@ -67,12 +67,12 @@ def read(path: str) -> bytes:
         raw = None if branch is None else branch.read(path)
     if raw is None:
         raise UnavailableError(
-            f"{FILE} not found in this directory or its parents",
+            f"{TEAM_FILE_NAME} not found in this directory or its parents",
             hint="run `fw team init NAME` to create a team or `fw team repair` to restore the file from git, or "
             "specify its path (FACTORYWAGER_STORE=team://PATH)",
             store=STORE,
         )
-    _KIND.check_size(path, len(raw))
+    _TEAM_FILE_KIND.check_size(path, len(raw))
     return raw
 
 
@@ -82,17 +82,17 @@ def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
     This user's processes wait for each other at a lock of their own, which is not in the repository.  But a container
     and its host, who share the file, have different homes; so the file itself is locked as well.
     """
-    home = default_home()
+    home = default_vault_directory()
     directory = f"{home}{os.sep}team"
     for each in (home, directory):  # makedirs(3) gives the directories above the last the usual mode
-        make_directory(each, _FAILURES)
+        make_private_directory(each, _FILE_ERRORS)
     file = os.path.realpath(path)
     acquire = partial(
         lock.acquire,
         deadline=deadline,
-        busy="another process did not finish writing the team file",
+        busy_message="another process did not finish writing the team file",
         hint="try again, or increase the timeout (timeout=)",
-        errors=_FAILURES,
+        errors=_FILE_ERRORS,
     )
     locks = ExitStack()
     locks.callback((yield from acquire(f"{directory}{os.sep}{_digest(file)}.lock")).close)
@@ -122,12 +122,12 @@ def replace(path: str, before: bytes | None, after: bytes) -> None:
         ConflictError: git, or another program without our lock, has changed the file meanwhile.
     """
     # A container and its host share the file, and each has locks of its own: so each has a draft of its own.
-    home = os.stat(default_home())
-    draft = FileDraft(path, f"{path}.{_digest(f'{home.st_dev} {home.st_ino}')[:8]}.new", _KIND)
+    home = os.stat(default_vault_directory())
+    draft = FileDraft(path, f"{path}.{_digest(f'{home.st_dev} {home.st_ino}')[:8]}.new", _TEAM_FILE_KIND)
     draft.remove()  # one of a process that was killed; it reported no success
     if before is None:
         draft.write(after, _MODE)
-        draft.place()
+        draft.move_into_place()
     else:
         draft.write(after)
         draft.swap(before)
@@ -138,16 +138,16 @@ def configure_union_merge(path: str) -> None:
     directory, name = os.path.split(path)
     attributes = os.path.join(directory, ".gitattributes")
     before = read_if_exists(attributes, _ATTRIBUTES) or b""
-    if name == FILE and name.encode() not in before:
+    if name == TEAM_FILE_NAME and name.encode() not in before:
         end = b"\n" if before and not before.endswith(b"\n") else b""
         if not before:
-            write_atomically(attributes, b"", _MODE, _FAILURES)
-        append(attributes, end + f"{name} merge=union eol=lf\n".encode(), _FAILURES)
+            write_atomically(attributes, b"", _MODE, _FILE_ERRORS)
+        append(attributes, end + f"{name} merge=union eol=lf\n".encode(), _FILE_ERRORS)
 
 
 def check_replace(path: str) -> None:
     """Raise the error that `replace` would raise, without writing."""
-    FileDraft(path, path, _KIND).check_writable(b"")
+    FileDraft(path, path, _TEAM_FILE_KIND).check_writable(b"")
 
 
 def read_private_key(path: str) -> Secret:
@@ -158,7 +158,7 @@ def read_private_key(path: str) -> Secret:
         AccessDeniedError: others may read it.
     """
     text = bytearray(_MAX_KEY_SIZE)
-    found = read_private(os.path.expanduser(path), memoryview(text), _FAILURES)
+    found = read_private(os.path.expanduser(path), memoryview(text), _FILE_ERRORS)
     if found is None:
         raise NotFoundError(f"file not found: {path}", hint="check FACTORYWAGER_TEAM_IDENTITY_FILE", store=STORE)
     try:

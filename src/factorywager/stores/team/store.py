@@ -13,12 +13,12 @@ from ...errors import ConflictError, CorruptError, UnreadableWarning, warn
 from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
-from ...model.ref import VAULT
+from ...model.ref import VAULT_KEYS_SERVICE
 from ..abilities import revised
 from ..store import Options, Terms
 from .access import TeamAccess
-from .file import FILE, STORE, TeamFileContents, TeamLine, make_damage_error
-from .opened import OpenTeam, decrypt_value, parse_time
+from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, make_damage_error
+from .opened import UnlockedTeamFile, decrypt_value, parse_time
 
 if TYPE_CHECKING:
     from ...model.settings import Settings
@@ -78,7 +78,7 @@ class TeamStore:
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        if ref.service == VAULT:
+        if ref.service == VAULT_KEYS_SERVICE:
             store, key_ref = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.get(key_ref, terms))
         opened = yield from self._access.read(terms)
@@ -89,7 +89,7 @@ class TeamStore:
         return decrypt_value(opened, line)
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        if ref.service == VAULT:
+        if ref.service == VAULT_KEYS_SERVICE:
             store, key_ref = yield from self._access.locate_record_key(ref, terms)
             yield from store.set(key_ref, value, terms, options)
         else:
@@ -100,7 +100,7 @@ class TeamStore:
         return not existing
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        if ref.service == VAULT:
+        if ref.service == VAULT_KEYS_SERVICE:
             store, key_ref = yield from self._access.locate_record_key(ref, terms)
             return (yield from store.delete(key_ref, terms))
         return (yield from self._access.write(lambda opened: _remove_entries(opened, [ref]), terms))
@@ -115,7 +115,9 @@ class TeamStore:
     # --- several ------------------------------------------------------------------------------
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
-        if names is not None and not (yield from self._access.mentions([(service, name) for name in names], terms)):
+        if names is not None and not (
+            yield from self._access.has_any_entry([(service, name) for name in names], terms)
+        ):
             return {}  # also for outsiders: a project may ask for entries that only its user has
         opened = yield from self._access.read(terms)
         refs = _list_refs(opened, service) if names is None else [Ref(service, name) for name in names]
@@ -139,7 +141,7 @@ class TeamStore:
     def create_many(
         self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options
     ) -> Flow[Sequence[str]]:
-        def change(opened: OpenTeam) -> tuple[TeamFileContents, Sequence[str]]:
+        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, Sequence[str]]:
             existing = [name for name in values if _find_line(opened, Ref(service, name)) is not None]
             taken = {*existing}
             fresh = {name: value for name, value in values.items() if name not in taken}
@@ -155,7 +157,7 @@ class TeamStore:
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         opened = yield from self._access.read(terms)
         for number in opened.contents.damaged:  # whatever was there would seem to have been deleted
-            raise make_damage_error(f"line {number} of {FILE} is damaged")
+            raise make_damage_error(f"line {number} of {TEAM_FILE_NAME} is damaged")
         found = {}
         for ref in _list_refs(opened, service):
             try:
@@ -173,7 +175,7 @@ class TeamStore:
     def revise_many(
         self, service: str, changes: Mapping[str, tuple[Secret | None, str | None]], terms: Terms
     ) -> Flow[dict[str, str | None]]:
-        def change(opened: OpenTeam) -> tuple[TeamFileContents, dict[str, str | None]]:
+        def change(opened: UnlockedTeamFile) -> tuple[TeamFileContents, dict[str, str | None]]:
             before = {}
             for name, (_, revision) in changes.items():
                 line = before[name] = _find_line(opened, Ref(service, name))
@@ -232,7 +234,7 @@ class TeamStore:
         yield from watch.start()
         return watch
 
-    def _check_absent(self, opened: OpenTeam, ref: Ref) -> None:
+    def _check_absent(self, opened: UnlockedTeamFile, ref: Ref) -> None:
         """Raise `CorruptError` if an entry that seems to be missing could be on a damaged line."""
         raw, found = self._damage
         if raw != opened.raw:
@@ -244,21 +246,22 @@ class TeamStore:
             raise error
 
 
-def _warn_if_damaged(opened: OpenTeam) -> None:
+def _warn_if_damaged(opened: UnlockedTeamFile) -> None:
     """Warn that something may be missing from a list."""
     if opened.contents.damaged:
         error = make_damage_error(
-            f"line {min(opened.contents.damaged)} of {FILE} is damaged, so a secret may be missing from the results"
+            f"line {min(opened.contents.damaged)} of {TEAM_FILE_NAME} is damaged, so a secret may be missing from the "
+            f"results"
         )
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
 
 
-def _list_refs(opened: OpenTeam, service: str | None) -> builtins.list[Ref]:
+def _list_refs(opened: UnlockedTeamFile, service: str | None) -> builtins.list[Ref]:
     """List every entry that has a line, including deleted ones."""
     return [Ref(*names) for names in opened.contents.lines if len(names) == 2 and service in (None, names[0])]
 
 
-def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
+def _find_line(opened: UnlockedTeamFile, ref: Ref) -> TeamLine | None:
     """Return an entry's current line, or ``None`` if it does not exist.
 
     Raises:
@@ -284,7 +287,9 @@ def _find_line(opened: OpenTeam, ref: Ref) -> TeamLine | None:
     )
 
 
-def _put_values(opened: OpenTeam, service: str, values: Mapping[str, Secret], options: Options) -> TeamFileContents:
+def _put_values(
+    opened: UnlockedTeamFile, service: str, values: Mapping[str, Secret], options: Options
+) -> TeamFileContents:
     expires = None if options.expires is None else options.expires.isoformat()
     lines, author = [], opened.find_own_name()
     for name, value in values.items():
@@ -293,7 +298,7 @@ def _put_values(opened: OpenTeam, service: str, values: Mapping[str, Secret], op
     return opened.contents.with_lines(lines)
 
 
-def _remove_entries(opened: OpenTeam, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
+def _remove_entries(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> tuple[TeamFileContents, bool]:
     existing = [ref for ref in refs if (lines := opened.current_lines(ref)) and not lines[0].gone]
     author = opened.find_own_name() if existing else ""
     gone = [opened.build_replacement(TeamLine(tuple(ref), by=author, gone=True)) for ref in existing]

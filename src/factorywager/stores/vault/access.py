@@ -123,7 +123,7 @@ class VaultAccess:
         """Open the current generation of the vault. Return ``False`` if there has never been a vault.
 
         Args:
-            is_rekeying: see `VaultKeys.open`.
+            is_rekeying: see `VaultKeys.unwrap_master_key`.
 
         Raises:
             UnavailableError: there was one, open here, and it has vanished (an unmounted volume): its entries are not
@@ -136,7 +136,7 @@ class VaultAccess:
                 return True  # another caller has opened it meanwhile, perhaps the first of a thousand
             while True:
                 was_opened = self._was_opened
-                current: CurrentHeader | None = yield Work(self.home.read, terms.deadline)
+                current: CurrentHeader | None = yield Work(self.home.read_header, terms.deadline)
                 if current is None:
                     if self._was_opened and not was_opened:
                         continue  # another caller has made it since
@@ -153,10 +153,12 @@ class VaultAccess:
                 if opened is not None and opened.identity == current.identity:
                     yield Work(partial(self.home.check_identity, opened.identity), terms.deadline)
                 try:
-                    master: LockedBuffer = yield from self.keys.open(current.header, terms, is_rekeying=is_rekeying)
+                    master: LockedBuffer = yield from self.keys.unwrap_master_key(
+                        current.header, terms, is_rekeying=is_rekeying
+                    )
                 except (NotFoundError, AuthenticationError):
                     # a rekey at this moment removes the key that the header named
-                    if (yield Work(self.home.identity, terms.deadline)) == current.identity:
+                    if (yield Work(self.home.header_identity, terms.deadline)) == current.identity:
                         raise
                     continue
                 if (yield from self.adopt(current, master, terms)):
@@ -175,7 +177,7 @@ class VaultAccess:
 
                     opened = opened._replace(identity=restore_header(self.home, current, opened.engine))
             except (FileNotFoundError, StoreError) as error:
-                if self.home.identity() != current.identity:
+                if self.home.header_identity() != current.identity:
                     return False  # a rekey was removing the old generation's files
                 if isinstance(error, StoreError):
                     raise
@@ -208,7 +210,7 @@ class VaultAccess:
             found = os.stat(opened.engine.path)
         except OSError:
             return False
-        is_same = opened.file == (found.st_dev, found.st_ino) and opened.identity == self.home.identity()
+        is_same = opened.file == (found.st_dev, found.st_ino) and opened.identity == self.home.header_identity()
         return is_same and not opened.engine.was_garbage_collected
 
     @contextmanager
@@ -253,7 +255,7 @@ class VaultAccess:
                 return None
             opened.engine.set_deadline(Deadline(0))  # not even for a writer that is committing
             # Each connection counts from its own start, so the stamps of two must differ.
-            return (self._open_count, *opened.engine.changes())
+            return (self._open_count, *opened.engine.read_change_counters())
         except StoreError:
             return None
         finally:

@@ -59,21 +59,21 @@ class VaultAdmin:
             ConflictError: there is one already.
             AuthenticationError: the settings require a different mode.
         """
-        if (yield Work(self._access.home.read, terms.deadline)) is not None or not (
-            yield from generations.create(self._access, mode or self._access.keys.pin.mode(), terms, ask)
+        if (yield Work(self._access.home.read_header, terms.deadline)) is not None or not (
+            yield from generations.create(self._access, mode or self._access.keys.pin.default_mode(), terms, ask)
         ):
             raise make_exists_error(self._access.home.path)
         return (yield from self.status(terms))
 
     def ensure(self, mode: Mode, terms: Terms) -> Flow[None]:
         """Make a vault unless there is one, whatever its mode."""
-        if (yield Work(self._access.home.read, terms.deadline)) is None:
+        if (yield Work(self._access.home.read_header, terms.deadline)) is None:
             yield from generations.create(self._access, mode, terms)
 
     def status(self, terms: Terms) -> Flow[VaultState]:
         """The vault's status; this asks for no passphrase and does not use the OS store."""
         home = self._access.home
-        current = yield Work(home.read, terms.deadline)
+        current = yield Work(home.read_header, terms.deadline)
         if current is None:
             return VaultState(home.path, exists=False)
         header: VaultHeader = current.header
@@ -95,9 +95,9 @@ class VaultAdmin:
             UnavailableError: there is no usable kernel keyring.
         """
         header = yield from self._check_unlock(seconds, terms)
-        master = yield from self._access.keys.open(header, terms)
+        master = yield from self._access.keys.unwrap_master_key(header, terms)
         try:
-            yield Work(lambda: kernel_keyring.keep(header, master, seconds), terms.deadline)
+            yield Work(lambda: kernel_keyring.cache_key(header, master, seconds), terms.deadline)
         finally:
             master.wipe()
         return (yield from self.status(terms))
@@ -106,7 +106,7 @@ class VaultAdmin:
         """Remove the key from the kernel, and close the vault in this process; returns whether the kernel had a key."""
         header = yield from self._passphrase_header(terms)
         self._access.close()
-        forgotten: bool = yield Work(lambda: kernel_keyring.forget(header), terms.deadline)
+        forgotten: bool = yield Work(lambda: kernel_keyring.revoke_key(header), terms.deadline)
         return forgotten
 
     def rekey(
@@ -131,7 +131,7 @@ class VaultAdmin:
         except ReopenNeeded:
             raise self._make_not_found_error() from None
 
-    def start_anew(self, terms: Terms) -> Flow[str | None]:
+    def move_aside(self, terms: Terms) -> Flow[str | None]:
         """Move aside the files of a vault that cannot be opened. The next write creates a new vault.
 
         Returns:
@@ -156,7 +156,7 @@ class VaultAdmin:
         return (yield from self._passphrase_header(terms))
 
     def _passphrase_header(self, terms: Terms) -> Flow[VaultHeader]:
-        current = yield Work(self._access.home.read, terms.deadline)
+        current = yield Work(self._access.home.read_header, terms.deadline)
         if current is None:
             raise self._make_not_found_error()
         header: VaultHeader = current.header

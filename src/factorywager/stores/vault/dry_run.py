@@ -9,7 +9,7 @@ from ...flow import Flow, Work
 from ...flow.progress import OnProgress, ignore_progress
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import VAULT
+from ...model.ref import VAULT_KEYS_SERVICE
 from ...system.files.private import check_can_make_directory, check_writable
 from . import generations, kernel_keyring, strays
 from .access import ReopenNeeded
@@ -17,7 +17,7 @@ from .admin import VaultAdmin, VaultState, make_exists_error
 from .home import read_key_file
 from .keys import PassphrasePrompt
 from .salvage import RepairResult
-from .translate import FAILURES
+from .translate import VAULT_FILE_ERRORS
 from .wire import KEY_BYTES, Mode, VaultHeader, new_identity
 
 if TYPE_CHECKING:
@@ -30,16 +30,16 @@ class DryRunVaultAdmin(VaultAdmin):
     """
 
     def init(self, mode: Mode | None, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[VaultState]:
-        if (yield Work(self._access.home.read, terms.deadline)) is not None:
+        if (yield Work(self._access.home.read_header, terms.deadline)) is not None:
             raise make_exists_error(self._access.home.path)
-        yield from self._check_create(mode or self._access.keys.pin.mode(), terms, ask)
+        yield from self._check_create(mode or self._access.keys.pin.default_mode(), terms, ask)
         return (yield from self.status(terms))
 
     def unlock(self, seconds: float, terms: Terms) -> Flow[VaultState]:
         header = yield from self._check_unlock(seconds, terms)
-        master: LockedBuffer = yield from self._access.keys.open(header, terms)
+        master: LockedBuffer = yield from self._access.keys.unwrap_master_key(header, terms)
         master.wipe()
-        yield Work(kernel_keyring.check, terms.deadline)
+        yield Work(kernel_keyring.check_available, terms.deadline)
         return (yield from self.status(terms))
 
     def lock(self, terms: Terms) -> Flow[bool]:
@@ -59,7 +59,7 @@ class DryRunVaultAdmin(VaultAdmin):
         if header is None:
             raise self._make_not_found_error()
         yield Work(lambda: strays.reject_conflicting_copies(self._access.home, header), terms.deadline)
-        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, VAULT_FILE_ERRORS), terms.deadline)
         yield from self._check_keys(mode or header.mode, terms, ask, key_file=key_file, old_header=header)
         return (yield from self.status(terms))
 
@@ -69,11 +69,11 @@ class DryRunVaultAdmin(VaultAdmin):
         except ReopenNeeded:
             raise self._make_not_found_error() from None
 
-    def start_anew(self, terms: Terms) -> Flow[str | None]:
-        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+    def move_aside(self, terms: Terms) -> Flow[str | None]:
+        yield Work(lambda: check_can_make_directory(self._access.home.path, VAULT_FILE_ERRORS), terms.deadline)
         return None
 
-    def write(self, terms: Terms, *, creates: bool) -> Flow[None]:
+    def check_write(self, terms: Terms, *, creates: bool) -> Flow[None]:
         """Raise what a change to the entries would raise.
 
         Args:
@@ -82,13 +82,13 @@ class DryRunVaultAdmin(VaultAdmin):
         header = yield from self._open_header(terms)
         if header is None:
             if creates:
-                yield from self._check_create(self._access.keys.pin.mode(), terms, None)
+                yield from self._check_create(self._access.keys.pin.default_mode(), terms, None)
             return
         home, database = self._access.home.path, self._access.home.file(header.database)
 
         def check() -> None:
-            check_writable(database, FAILURES)
-            check_can_make_directory(home, FAILURES)  # for the engine's journal
+            check_writable(database, VAULT_FILE_ERRORS)
+            check_can_make_directory(home, VAULT_FILE_ERRORS)  # for the engine's journal
 
         yield Work(check, terms.deadline)
 
@@ -96,13 +96,13 @@ class DryRunVaultAdmin(VaultAdmin):
         """The header of the vault, which the key is known to open; ``None`` if there is no vault."""
         if not (yield from self._access.open(terms, is_rekeying=is_rekeying)):
             return None
-        current = yield Work(self._access.home.read, terms.deadline)
+        current = yield Work(self._access.home.read_header, terms.deadline)
         header: VaultHeader = current.header
         return header
 
     def _check_create(self, mode: Mode, terms: Terms, ask: PassphrasePrompt | None) -> Flow[None]:
         self._access.keys.pin.check_new(mode)
-        yield Work(lambda: check_can_make_directory(self._access.home.path, FAILURES), terms.deadline)
+        yield Work(lambda: check_can_make_directory(self._access.home.path, VAULT_FILE_ERRORS), terms.deadline)
         yield from self._check_keys(mode, terms, ask)
 
     def _check_keys(
@@ -114,32 +114,36 @@ class DryRunVaultAdmin(VaultAdmin):
         key_file: str | None = None,
         old_header: VaultHeader | None = None,
     ) -> Flow[None]:
-        """Raise what `VaultKeys.make` and `VaultKeys.store` would raise, as far as that can be known without
+        """Raise what creating and saving the key would raise, as far as that can be known without
         writing."""
         keys = self._access.keys
         if mode is Mode.PASSPHRASE or (mode is Mode.KEY_FILE and old_header is not None):
-            header, key = yield from keys.make("", mode, terms, ask, key_file=key_file, old_header=old_header)
+            header, key = yield from keys.make_header_and_key(
+                "", mode, terms, ask, key_file=key_file, old_header=old_header
+            )
             key.wipe()
             if os.path.isabs(header.key_file):
                 directory = os.path.dirname(header.key_file)
-                yield Work(lambda: check_can_make_directory(directory, FAILURES, exists=True), terms.deadline)
+                yield Work(lambda: check_can_make_directory(directory, VAULT_FILE_ERRORS, exists=True), terms.deadline)
         elif mode is Mode.SEALED:
             from ..dry_run import DryRunStore
             from ..store import Options
 
             value = Secret("0" * 2 * KEY_BYTES)
             try:
-                yield from DryRunStore(keys.os_store()).set(Ref(VAULT, new_identity()), value, terms, Options())
+                yield from DryRunStore(keys.os_store()).set(
+                    Ref(VAULT_KEYS_SERVICE, new_identity()), value, terms, Options()
+                )
             finally:
                 value.wipe()
         elif (path := keys.find_external_key_file()) is not None:
-            yield Work(lambda: _check_provided(path), terms.deadline)
+            yield Work(lambda: _check_external_key_file(path), terms.deadline)
 
 
-def _check_provided(path: str) -> None:
+def _check_external_key_file(path: str) -> None:
     """Raise what `read_or_create_key` would raise."""
     key = read_key_file(path)
     if key is None:
-        check_can_make_directory(os.path.dirname(path), FAILURES, exists=True)
+        check_can_make_directory(os.path.dirname(path), VAULT_FILE_ERRORS, exists=True)
     else:
         key.wipe()

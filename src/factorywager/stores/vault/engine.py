@@ -16,7 +16,7 @@ from ...flow import Deadline, forks
 from ...flow.fork_guard import fork_guard
 from ...model.locked import LockedBuffer
 from ...system.files.private import check_private, create_private
-from .translate import FAILURES, REPAIR_HINT, translate
+from .translate import REPAIR_HINT, VAULT_FILE_ERRORS, translate
 from .wire import STORE
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 Row: TypeAlias = tuple[Any, ...]
 
-_APPLICATION = 0x66775661  # "fwVa"
+_APPLICATION_ID = 0x66775661  # "fwVa"
 _SCHEMA_VERSION = 1
 
 _MAX_BACKOFF = 0.005  # seconds between two tries for a lock
@@ -64,7 +64,7 @@ class VaultEngine:
             self._connect(key)
 
     def _connect(self, key: LockedBuffer | None) -> None:
-        if fork_guard.broken:
+        if fork_guard.forked_in_section:
             raise UnavailableError.for_now(
                 "this process was forked during a vault operation, so it cannot use the vault",
                 hint="use multiprocessing's forkserver or spawn start method, or exec a new program after forking",
@@ -94,7 +94,7 @@ class VaultEngine:
         """Make the file, which must not exist, and its tables."""
         import_apsw()  # while there is nothing to clean up
         try:
-            create_private(path, b"", FAILURES)  # SQLite would make it 0644; its journal copies the mode
+            create_private(path, b"", VAULT_FILE_ERRORS)  # SQLite would make it 0644; its journal copies the mode
         except FileExistsError as error:
             raise translate(error, path) from None
         return cls._initialize(path, key, identity, deadline)
@@ -112,7 +112,7 @@ class VaultEngine:
             with engine.writing():
                 engine.execute(_SCHEMA)
                 engine.execute("insert into vault values (?, 0)", (identity,))
-                engine.execute(f"pragma application_id={_APPLICATION}; pragma user_version={_SCHEMA_VERSION}")
+                engine.execute(f"pragma application_id={_APPLICATION_ID}; pragma user_version={_SCHEMA_VERSION}")
             return engine
 
     @classmethod
@@ -124,24 +124,24 @@ class VaultEngine:
             CorruptError: it is damaged, or belongs to another vault.
             UnavailableError: a later version made it.
         """
-        check_private(path, FAILURES)
+        check_private(path, VAULT_FILE_ERRORS)
         for companion in (f"{path}-journal", f"{path}-wal"):  # SQLite opens these too, and would wait at a named pipe
             with suppress(FileNotFoundError):
-                check_private(companion, FAILURES)
+                check_private(companion, VAULT_FILE_ERRORS)
         with fork_guard:
             return cls(path, key, deadline)._verify(identity)
 
     def _verify(self, identity: str) -> VaultEngine:
         try:
             # An empty file opens as a new database with any key; only our own marks show that it is a vault.
-            ids = self.value("pragma application_id"), self.value("pragma user_version")
-            if ids != (_APPLICATION, _SCHEMA_VERSION):
-                if ids[0] == _APPLICATION and ids[1] > _SCHEMA_VERSION:
+            ids = self.fetch_value("pragma application_id"), self.fetch_value("pragma user_version")
+            if ids != (_APPLICATION_ID, _SCHEMA_VERSION):
+                if ids[0] == _APPLICATION_ID and ids[1] > _SCHEMA_VERSION:
                     from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
 
                     StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(ids[1], STORE)
                 raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)
-            if self.value("select identity from vault") != identity:
+            if self.fetch_value("select identity from vault") != identity:
                 raise CorruptError(f"{self.path} belongs to a different vault", hint=REPAIR_HINT, store=STORE)
         except BaseException:
             self.close()
@@ -160,17 +160,17 @@ class VaultEngine:
         except import_apsw().Error as error:
             raise self._translate(error) from None
 
-    def value(self, sql: str, values: Row = ()) -> Any:
+    def fetch_value(self, sql: str, values: Row = ()) -> Any:
         """The first column of the first row, or ``None``."""
         rows = self.execute(sql, values)
         return rows[0][0] if rows else None
 
-    def changes(self) -> tuple[int, int]:
+    def read_change_counters(self) -> tuple[int, int]:
         """Two counts, of which one changes with every commit, by this connection or another.
 
         ``data_version`` counts what others commit (it reads SQLite's change counter), ``total_changes`` our own rows.
         """
-        return int(self.value("pragma data_version")), self._connection.total_changes()
+        return int(self.fetch_value("pragma data_version")), self._connection.total_changes()
 
     @contextmanager
     def writing(self) -> Iterator[None]:

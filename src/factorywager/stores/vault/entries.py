@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from ...errors import CorruptError, StoreError, TooLongError
 from ...model import Ref, Secret
-from ...model.ref import TEAM, VAULT
+from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE
 from ..store import VERSIONS_KEPT
 from .engine import VaultEngine
-from .wire import RECORDS, STORE, ValueCipher
+from .wire import RECORDS_KEY_NAME, STORE, ValueCipher
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -76,12 +76,12 @@ class VaultEntries:
                     found.unreadable[name] = error
         return found
 
-    def get_each(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
+    def get_one_by_one(self, service: str, names: Sequence[str] | None) -> dict[str, Secret]:
         """Read entries one after the other, so that a damaged page costs only the entries on it; else as `get_many`."""
         from ...model.partial_values import PartialValues
 
         found: PartialValues[Secret] = PartialValues()
-        for name in self.states(service) if names is None else names:
+        for name in self.revision_tags(service) if names is None else names:
             try:
                 value = self.get(Ref(service, name))
             except CorruptError as error:
@@ -113,22 +113,24 @@ class VaultEntries:
         return [name for (name,) in rows]
 
     def count(self) -> int:
-        return int(self._engine.value("select count(*) from entries"))
+        return int(self._engine.fetch_value("select count(*) from entries"))
 
     def expiry(self, ref: Ref) -> datetime | None:
         return from_optional_microseconds(
-            self._engine.value("select expires from entries where service = ? and name = ?", ref)
+            self._engine.fetch_value("select expires from entries where service = ? and name = ?", ref)
         )
 
     def modified(self, ref: Ref) -> int:
         """The time of the entry's last write; 0 if there is none."""
         return int(
-            self._engine.value("select coalesce(max(modified), 0) from entries where service = ? and name = ?", ref)
+            self._engine.fetch_value(
+                "select coalesce(max(modified), 0) from entries where service = ? and name = ?", ref
+            )
         )
 
     def revision(self) -> int:
         """Grows with every change to the vault."""
-        return int(self._engine.value("select revision from vault"))
+        return int(self._engine.fetch_value("select revision from vault"))
 
     def revisions(self, service: str | None) -> dict[Ref, int]:
         """Every entry, with the vault's revision of its last write."""
@@ -137,7 +139,7 @@ class VaultEntries:
         )
         return {Ref(owner, name): revision for owner, name, revision in rows}
 
-    def states(self, service: str, name: str | None = None) -> dict[str, str]:
+    def revision_tags(self, service: str, name: str | None = None) -> dict[str, str]:
         """Return the revision string of each entry of a service, or of one entry; see `Revises`.
 
         The date is part of it, because a vault that was restored from a backup counts the same revisions again.
@@ -164,7 +166,7 @@ class VaultEntries:
         )
         return self._decrypt(ref, *rows[0]) if rows else None
 
-    def former(self, service: str, names: Sequence[str], *, latest: bool = False) -> PreviousVersionRows:
+    def previous_versions(self, service: str, names: Sequence[str], *, latest: bool = False) -> PreviousVersionRows:
         """Return the previous versions of these entries; with ``latest``, their current versions too."""
         from ...model import Version
 
@@ -193,18 +195,18 @@ class VaultEntries:
         expires: datetime | None,
         *,
         written: int | None = None,
-        kept: int = VERSIONS_KEPT,
+        max_versions: int = VERSIONS_KEPT,
     ) -> None:
         """Make a value the current one.
 
         Args:
             written: the date of this version, if it is not now.
-            kept: how many versions there may be then; the oldest go.
+            max_versions: how many versions there may be then; the oldest go.
         """
         revision = self._next_revision()
         ciphertext = self._encrypt(ref, revision, value)
         now = time.time_ns() // 1000
-        number = self._engine.value(
+        number = self._engine.fetch_value(
             "select coalesce(max(number), 0) + 1 from versions where service = ? and name = ?", ref
         )
         self._engine.execute(
@@ -216,9 +218,9 @@ class VaultEntries:
             "insert into versions values (?, ?, ?, ?, ?, ?)",
             (*ref, number, revision, now if written is None else written, ciphertext),
         )
-        self._prune(ref, number, kept)
+        self._prune(ref, number, max_versions)
 
-    def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None) -> None:
+    def insert_previous_versions(self, ref: Ref, former: Sequence[Former], since: datetime | None) -> None:
         """Insert previous versions before the current one, and date the current one ``since``."""
         rows = self._engine.execute(
             "select v.revision, v.number, v.written from entries e join versions v using (service, name, revision)"
@@ -315,12 +317,12 @@ class VaultEntries:
         return [(Ref(service, name), number, revision, written) for service, name, number, revision, written in rows]
 
     def _read_ciphertext(self, ref: Ref, number: int) -> Any:
-        return self._engine.value(
+        return self._engine.fetch_value(
             "select sealed from versions where service = ? and name = ? and number = ?", (*ref, number)
         )
 
     def _next_revision(self) -> int:
-        return int(self._engine.value("update vault set revision = revision + 1 returning revision"))
+        return int(self._engine.fetch_value("update vault set revision = revision + 1 returning revision"))
 
     def _encrypt(self, ref: Ref, revision: int, value: Secret) -> bytes:
         view = value.bytes
@@ -341,7 +343,7 @@ class VaultEntries:
 
 def _is_derived_key(ref: Ref) -> bool:
     """Return whether this names a key that the vault derives instead of storing. A team's records have their own."""
-    return ref.name.rpartition("/")[2] == RECORDS and ref.service in (VAULT, TEAM)
+    return ref.name.rpartition("/")[2] == RECORDS_KEY_NAME and ref.service in (VAULT_KEYS_SERVICE, TEAM_KEYS_SERVICE)
 
 
 def to_microseconds(timestamp: datetime | None) -> int | None:

@@ -78,14 +78,14 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
 
 def _examine_stray_databases(home: VaultDirectory) -> list[Diagnosis]:
     """Report databases other than the current one."""
-    current = home.read()
+    current = home.read_header()
     names = [] if current is None else strays.find_strays(home, current.header)
     return [
         Diagnosis(
             "note",
             "another database",
             f"{home.file(name)} may contain secrets that are missing from the vault",
-            strays.ADVICE,
+            strays.MERGE_HINT,
         )
         for name in names
     ]

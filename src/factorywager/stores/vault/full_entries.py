@@ -8,7 +8,7 @@ from typing import IO, Any, Final, NamedTuple
 
 from ...errors import CorruptError
 from ...model import Ref
-from ...system.files.descriptor import PLAIN
+from ...system.files.descriptor import DEFAULT_FILE_ERRORS
 from ..abilities import Former
 from ..full_entry import FullEntry, MergeFunction
 from .entries import VaultEntries, from_microseconds, from_optional_microseconds, to_microseconds
@@ -58,7 +58,7 @@ class FullVaultEntries(VaultEntries):
             spool.seek(0)
         except OSError as error:
             spool.close()
-            raise PLAIN.translate(error, gettempdir(), "write to") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, gettempdir(), "write to") from None
         except BaseException:
             spool.close()
             raise
@@ -84,13 +84,13 @@ class FullVaultEntries(VaultEntries):
     def put(self, entry: FullEntry) -> None:
         """Replace an entry with this one, including its dates and versions."""
         ref, now = entry.ref, time.time_ns() // 1000
-        number = self._engine.value(
+        number = self._engine.fetch_value(
             "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
         )  # no number is used twice
         self._engine.execute("delete from versions where service = ? and name = ?", ref)
-        assert entry.present is not None
+        assert entry.current is not None
         revision = written = 0
-        for version_number, each in enumerate((*entry.former, entry.present), number + 1):
+        for version_number, each in enumerate((*entry.former, entry.current), number + 1):
             revision, written = self._next_revision(), to_microseconds(each.written) or now
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",

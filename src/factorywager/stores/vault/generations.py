@@ -35,9 +35,9 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
         ask: returns the passphrase of passphrase mode.
     """
     home = access.home
-    yield Work(home.prepare, terms.deadline)
+    yield Work(home.ensure_exists, terms.deadline)
     access.keys.pin.check_new(mode)
-    draft_header, key = yield from access.keys.make(new_identity(), mode, terms, ask, old_header=None)
+    draft_header, key = yield from access.keys.make_header_and_key(new_identity(), mode, terms, ask, old_header=None)
     header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=False)
     failed = False
 
@@ -50,7 +50,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
             failed = _discard_generation(home, header)
             raise
         if not first:
-            home.remove(header.generation)
+            home.remove_generation(header.generation)
         return first
 
     try:
@@ -63,7 +63,7 @@ def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt 
         yield from access.keys.remove_uncommitted_key(header, terms)
         return False
     access.keys.pin.record_change(mode)
-    yield from _adopt(access, header, master, terms)
+    yield from _open_committed(access, header, master, terms)
     return True
 
 
@@ -80,7 +80,7 @@ def rekey(
     Args:
         mode: where the new key is kept; ``None`` for the current mode.
         ask: returns the new passphrase of passphrase mode.
-        key_file: where the new key file will be; see `VaultKeys.make`.
+        key_file: where the new key file will be; see `VaultKeys.make_header_and_key`.
         progress: called after each value, on the thread that encrypts them.
 
     Raises:
@@ -91,7 +91,7 @@ def rekey(
         old_header = yield from _open_current_header(access, terms)
         yield Work(lambda: strays.reject_conflicting_copies(access.home, old_header), terms.deadline)  # noqa: B023
         new_mode = mode or old_header.mode
-        draft_header, key = yield from access.keys.make(
+        draft_header, key = yield from access.keys.make_header_and_key(
             old_header.vault, new_mode, terms, ask, key_file=key_file, old_header=old_header
         )
         header, master = yield from _prepare_generation(access, draft_header, key, terms, must_be_new=True)
@@ -100,7 +100,7 @@ def rekey(
         def work() -> list[VaultHeader]:
             nonlocal failed
             try:
-                return _replace(access, old_header, header, master, terms.deadline, progress)  # noqa: B023
+                return _copy_and_commit(access, old_header, header, master, terms.deadline, progress)  # noqa: B023
             except BaseException:
                 failed = _discard_generation(access.home, header)  # noqa: B023
                 raise
@@ -118,7 +118,7 @@ def rekey(
         for old in stale:
             yield from access.keys.remove(old, terms)
         access.keys.pin.record_change(new_mode)
-        yield from _adopt(access, header, master, terms)
+        yield from _open_committed(access, header, master, terms)
         return
 
 
@@ -135,7 +135,7 @@ def repair(
         StoreError: nothing can be saved, because the vault cannot be opened.
     """
     while True:
-        current: CurrentHeader | None = yield Work(access.home.read, terms.deadline)
+        current: CurrentHeader | None = yield Work(access.home.read_header, terms.deadline)
         if current is None:
             raise ReopenNeeded
         key, master = yield from access.keys.open_with_wrapping_key(current.header, terms)
@@ -168,7 +168,7 @@ def _repair_generation(
     yield Work(lambda: salvage.repair_pages(home.file(old_header.database), master, terms.deadline), terms.deadline)
     found = yield from _summarize_if_intact(access, old_header, master, terms)
     if found is not None:
-        yield from header_copies.renew(access, old_header, terms)
+        yield from header_copies.repair_copy(access, old_header, terms)
         return found
     identity = new_identity()
     key_file = (
@@ -200,7 +200,7 @@ def _repair_generation(
         yield from access.keys.remove(
             old_header, terms
         )  # in the other modes the key stays, for the files that were moved
-    yield from _adopt(access, header, new_master, terms)
+    yield from _open_committed(access, header, new_master, terms)
     return saved
 
 
@@ -226,7 +226,7 @@ def _summarize_if_intact(
             lost = opened.entries.list_lost()
             return RepairResult(opened.entries.count() - len(lost), lost)
 
-    current: CurrentHeader | None = yield Work(access.home.read, terms.deadline)
+    current: CurrentHeader | None = yield Work(access.home.read_header, terms.deadline)
     if current is None or current.header != header:
         raise ReopenNeeded
     try:
@@ -251,7 +251,7 @@ def _rebuild(
     home = access.home
     access.close()
     with _open_pages(home, old_header, old_master, deadline) as database:
-        current = home.read()
+        current = home.read_header()
         if current is None or current.header != old_header:
             raise ReopenNeeded
         engine = _make_database(home, header, master, deadline)
@@ -261,10 +261,10 @@ def _rebuild(
                 saved = salvage.recover_rows(database, ciphers[0], engine, ciphers[1], progress)
         finally:
             engine.close()
-        home.commit_over(header, old_header)
+        home.commit_replacement(header, old_header)
     for name in (old_header.database, f"vault-{old_header.generation}.key", header_copies.format_copy_name(old_header)):
         header_copies.set_aside(home, name)
-    home.remove(old_header.generation)
+    home.remove_generation(old_header.generation)
     return saved._replace(damaged_folder=header_copies.find_damaged_folder(home))
 
 
@@ -332,9 +332,9 @@ def _prepare_generation(
         master = master or random_key()
         header = wrap(draft_header, key, master)
         # The proposal first: if this process is killed, it shows the next rekey which key to remove.
-        yield Work(lambda: access.home.propose(header), terms.deadline)
+        yield Work(lambda: access.home.propose_header(header), terms.deadline)
         try:
-            yield from access.keys.store(header, key, terms, must_be_new=must_be_new)
+            yield from access.keys.save_key(header, key, terms, must_be_new=must_be_new)
             store = access.keys.os_store() if header.mode is Mode.SEALED else None
             spare = yield from header_copies.build_spare_key(store, header, key, terms)
             yield Work(lambda: header_copies.write(access.home, header, spare, proposed=True), terms.deadline)
@@ -354,7 +354,7 @@ def _make_database(home: VaultDirectory, header: VaultHeader, master: LockedBuff
         key.wipe()
 
 
-def _replace(
+def _copy_and_commit(
     access: VaultAccess,
     before: VaultHeader,
     header: VaultHeader,
@@ -379,9 +379,9 @@ def _replace(
                 opened.entries.copy_to(VaultEntries(engine, ValueCipher(header.vault, master)), progress)
         finally:
             engine.close()
-        home.commit_over(header, before)
+        home.commit_replacement(header, before)
     access.close()
-    home.remove(before.generation)
+    home.remove_generation(before.generation)
     return [before, *stale]
 
 
@@ -392,18 +392,18 @@ def _discard_generation(home: VaultDirectory, header: VaultHeader) -> bool:
         Whether it is removed, so that its key opens nothing.
     """
     try:
-        current = home.read()
+        current = home.read_header()
     except StoreError:
         return False  # the next rekey removes it
     if current is not None and current.header.generation == header.generation:
         return False
-    home.remove(header.generation)
+    home.remove_generation(header.generation)
     return True
 
 
-def _adopt(access: VaultAccess, header: VaultHeader, master: LockedBuffer, terms: Terms) -> Flow[None]:
+def _open_committed(access: VaultAccess, header: VaultHeader, master: LockedBuffer, terms: Terms) -> Flow[None]:
     """Open the vault that was just committed with its key, so that the user is not asked for a passphrase again."""
-    current = yield Work(access.home.read, terms.deadline)
+    current = yield Work(access.home.read_header, terms.deadline)
     if current is not None and current.header == header:
         yield from access.adopt(current, master, terms)
     else:  # another process has rekeyed it since

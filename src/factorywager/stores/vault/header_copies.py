@@ -21,14 +21,14 @@ from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
 from ...flow import Deadline, Flow, Work
 from ...model import Ref
 from ...model.locked import LockedBuffer
-from ...model.ref import VAULT
-from ...system.files.private import create_private, make_directory, read_private
+from ...model.ref import VAULT_KEYS_SERVICE
+from ...system.files.private import create_private, make_private_directory, read_private
 from ...system.files.writing import create_atomically
-from .translate import FAILURES
+from .translate import VAULT_FILE_ERRORS
 from .wire import (
     KEY_BYTES,
     MAX_HEADER_SIZE,
-    RECORDS,
+    RECORDS_KEY_NAME,
     Mode,
     VaultHeader,
     decode_copy,
@@ -66,7 +66,9 @@ def write(home: VaultDirectory, header: VaultHeader, spare: LockedBuffer, *, pro
     """
     copy = encode_copy(header, spare.view)
     try:
-        (create_private if proposed else create_atomically)(home.file(format_copy_name(header)), copy.view, FAILURES)
+        (create_private if proposed else create_atomically)(
+            home.file(format_copy_name(header)), copy.view, VAULT_FILE_ERRORS
+        )
     finally:
         copy.wipe()
         spare.wipe()
@@ -111,7 +113,7 @@ def add_missing_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> 
         yield Work(lambda: write(access.home, header, spare), terms.deadline)
 
 
-def renew(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
+def repair_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
     """Recreate the copy if it is damaged; see `add_missing_copy`."""
     home = access.home
     found = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
@@ -126,7 +128,7 @@ def renew(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
 def read(home: VaultDirectory, name: str) -> tuple[VaultHeader, LockedBuffer] | None:
     """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
     copy = LockedBuffer(MAX_HEADER_SIZE)
-    found = read_private(home.file(name), copy.view, FAILURES)
+    found = read_private(home.file(name), copy.view, VAULT_FILE_ERRORS)
     if found is None or found.st_size > MAX_HEADER_SIZE:
         return None
     copy.shrink(found.st_size)
@@ -154,7 +156,7 @@ def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
 
 def is_damaged(home: VaultDirectory) -> bool:
     """Return whether the current header's copy exists but is unusable."""
-    current = home.read()
+    current = home.read_header()
     if current is None or not home.has(format_copy_name(current.header)):
         return False  # the next write makes it
     found = read(home, format_copy_name(current.header))
@@ -171,10 +173,10 @@ def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEn
     with suppress(StoreError, OSError):  # a home that cannot be written to, or a busy writer: try again next time
         engine.set_deadline(Deadline(0))
         with engine.writing():  # a rekey needs the lock that this holds
-            if home.identity() == current.identity:
+            if home.header_identity() == current.identity:
                 set_aside(home, "vault.header")
-                create_atomically(path, encode_header(current.header), FAILURES)
-                return home.identity()
+                create_atomically(path, encode_header(current.header), VAULT_FILE_ERRORS)
+                return home.header_identity()
     return current.identity
 
 
@@ -185,7 +187,7 @@ def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedB
         return None
     key = found[1]
     master = unwrap(header, key)
-    current = home.read()
+    current = home.read_header()
     if master is None or current is None or current.header != header:  # a rekey removes the files one by one
         key.wipe()
         return None
@@ -196,7 +198,7 @@ def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedB
     )
     with suppress(StoreError, OSError):
         set_aside(home, header.key_file)
-        create_private(path, key.view, FAILURES)
+        create_private(path, key.view, VAULT_FILE_ERRORS)
     return key, master
 
 
@@ -229,7 +231,7 @@ def set_aside(home: VaultDirectory, name: str) -> str | None:
     if not home.has(name):
         return None
     directory = home.file(_DAMAGED_FOLDER)
-    make_directory(directory, FAILURES)
+    make_private_directory(directory, VAULT_FILE_ERRORS)
     path = f"{directory}{os.sep}{time.strftime('%Y%m%dT%H%M%S')}-{os.urandom(2).hex()}-{name}"
     replace(home.file(name), path)
     return path
@@ -245,7 +247,7 @@ def find_damaged_folder(home: VaultDirectory) -> str | None:
 
 
 def _read_records_key(store: Store, terms: Terms) -> Flow[LockedBuffer | None]:
-    hex_key = yield from store.get(Ref(VAULT, RECORDS), terms)
+    hex_key = yield from store.get(Ref(VAULT_KEYS_SERVICE, RECORDS_KEY_NAME), terms)
     if hex_key is None:
         return None
     with hex_key.lease() as view:

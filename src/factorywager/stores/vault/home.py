@@ -19,13 +19,13 @@ import os
 from typing import TypeAlias
 
 from ...errors import CorruptError, UnavailableError
-from ...model.home import default_home
+from ...model.home import default_vault_directory
 from ...model.locked import LockedBuffer
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
-from ...system.files.descriptor import check_status
-from ...system.files.private import create_private, discard, make_directory, read_private
-from .translate import FAILURES, translate
+from ...system.files.descriptor import check_owner_and_mode
+from ...system.files.private import create_private, make_private_directory, read_private, try_remove
+from .translate import VAULT_FILE_ERRORS, translate
 from .wire import (
     KEY_BYTES,
     MAX_HEADER_SIZE,
@@ -82,7 +82,7 @@ class VaultDirectory:
         """
         if self._path is None:
             given = self._given
-            self._path = default_home(self.settings) if given is None else os.path.realpath(given)
+            self._path = default_vault_directory(self.settings) if given is None else os.path.realpath(given)
         return self._path
 
     def file(self, name: str) -> str:
@@ -90,7 +90,7 @@ class VaultDirectory:
 
     # --- the header ---------------------------------------------------------------------------
 
-    def identity(self) -> FileIdentity | None:
+    def header_identity(self) -> FileIdentity | None:
         """The header file's identity, without reading it: two microseconds (`benchmarks`, a warm read)."""
         try:
             return _identity(os.lstat(self.file(_HEADER)))
@@ -100,14 +100,14 @@ class VaultDirectory:
             raise translate(error, self.file(_HEADER)) from None
 
     def check_identity(self, identity: FileIdentity | None) -> None:
-        """Check that `identity` agrees with `read`, unless the header has been replaced since it was read.
+        """Check that `header_identity` agrees with `read_header`, unless the header was replaced since it was read.
 
         Raises:
             UnavailableError: they disagree, so that the vault would be reopened until the deadline.
         """
-        if identity is None or self.identity() == identity:
+        if identity is None or self.header_identity() == identity:
             return
-        reread = self.read()
+        reread = self.read_header()
         if reread is not None and reread.identity == identity:
             raise UnavailableError(
                 f"the file system reports inconsistent metadata for {self.file(_HEADER)}",
@@ -115,7 +115,7 @@ class VaultDirectory:
                 store=STORE,
             )
 
-    def read(self) -> CurrentHeader | None:
+    def read_header(self) -> CurrentHeader | None:
         """The current header, or ``None`` if there has never been a vault.
 
         Raises:
@@ -125,12 +125,12 @@ class VaultDirectory:
         """
         path = self.path
         data = bytearray(MAX_HEADER_SIZE)
-        found = read_private(self.file(_HEADER), memoryview(data), FAILURES)
+        found = read_private(self.file(_HEADER), memoryview(data), VAULT_FILE_ERRORS)
         if found is None:
             missing_error = self._find_missing_header_error(path)
             return None if missing_error is None else self._read_copy(None, missing_error)
         try:
-            check_status(os.stat(path), path, FAILURES)
+            check_owner_and_mode(os.stat(path), path, VAULT_FILE_ERRORS)
             current = CurrentHeader(decode_header(bytes(data[: found.st_size])), _identity(found))
             return current if self.has(current.header.database) else self._recover_if_foreign(current)
         except CorruptError as error:
@@ -146,7 +146,7 @@ class VaultDirectory:
         from .header_copies import find_header_copy, format_copy_name
 
         # a rekey removes the files of before only when there is another header
-        if self.has(format_copy_name(current.header)) or self.identity() != current.identity:
+        if self.has(format_copy_name(current.header)) or self.header_identity() != current.identity:
             return current
         with contextlib.suppress(OSError):
             if (header := find_header_copy(self)) is not None:
@@ -199,13 +199,13 @@ class VaultDirectory:
                 )
         return None
 
-    def prepare(self) -> None:
+    def ensure_exists(self) -> None:
         """Make the directory unless it is there; only this user may look into it."""
-        make_directory(self.path, FAILURES)
+        make_private_directory(self.path, VAULT_FILE_ERRORS)
 
-    def propose(self, header: VaultHeader) -> None:
+    def propose_header(self, header: VaultHeader) -> None:
         """Write ``header`` to disk under its generation's name; it is not committed yet."""
-        create_private(self.file(_proposal_name(header)), encode_header(header), FAILURES)
+        create_private(self.file(_proposal_name(header)), encode_header(header), VAULT_FILE_ERRORS)
 
     def commit_first(self, header: VaultHeader) -> bool:
         """Commit a proposed header if the vault has none yet. Returns ``False`` if another process was faster."""
@@ -221,7 +221,7 @@ class VaultDirectory:
         self._sync()
         return True
 
-    def commit_over(self, header: VaultHeader, before: VaultHeader) -> None:
+    def commit_replacement(self, header: VaultHeader, before: VaultHeader) -> None:
         """Replace the current header with a proposed one.
 
         Args:
@@ -231,7 +231,7 @@ class VaultDirectory:
         from ...system.files.exchange import replace, sync_directory
 
         with contextlib.suppress(FileExistsError):
-            self.propose(before)
+            self.propose_header(before)
         try:
             sync_directory(self.path)
             replace(self.file(_proposal_name(header)), self.file(_HEADER))
@@ -263,7 +263,7 @@ class VaultDirectory:
         except (OSError, CorruptError, UnavailableError):
             return None
 
-    def remove(self, generation: str) -> None:
+    def remove_generation(self, generation: str) -> None:
         """Remove a generation's files, as far as possible: Windows keeps a file that another process has open."""
         try:
             names = [name for name in os.listdir(self.path) if parse_generation(name) == generation]
@@ -274,7 +274,7 @@ class VaultDirectory:
             self.discard(name)
 
     def discard(self, name: str) -> None:
-        discard(self.file(name))  # the next rekey removes what is left
+        try_remove(self.file(name))  # the next rekey removes what is left
 
     def has(self, name: str) -> bool:
         """Whether there is a file of this name."""
@@ -296,7 +296,7 @@ def read_key_file(path: str) -> LockedBuffer | None:
     """
     key = LockedBuffer(KEY_BYTES + 2)
     try:
-        found = read_private(path, key.view, FAILURES)
+        found = read_private(path, key.view, VAULT_FILE_ERRORS)
         if found is None:
             key.wipe()
             return None
@@ -334,7 +334,7 @@ def read_or_create_key(path: str) -> LockedBuffer:
         if key is None:
             from ...system.files.writing import create_atomically
 
-            create_atomically(path, fresh.view, FAILURES)
+            create_atomically(path, fresh.view, VAULT_FILE_ERRORS)
             key = read_key_file(path)
     finally:
         fresh.wipe()

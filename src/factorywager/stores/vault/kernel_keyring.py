@@ -1,9 +1,9 @@
 """Cache the unlocked master key in the Linux kernel keyring (keyrings(7)), with a timeout that the user sets.
 
 Each vault generation has one ``user`` key in the session keyring. It ends with the login session (or with the user's
-last process, if logins have no keyring of their own), other sessions cannot read it, it is never swapped, and `forget`
-revokes it. The payload is the key, its expiry as Unix time (the kernel reports that only as text, in /proc/keys), and
-the SHA-256 of the header, because a cached key would otherwise bypass the header's authentication.
+last process, if logins have no keyring of their own), other sessions cannot read it, it is never swapped, and
+`revoke_key` revokes it. The payload is the key, its expiry as Unix time (the kernel reports that only as text, in
+/proc/keys), and the SHA-256 of the header, because a cached key would otherwise bypass the header's authentication.
 
 The key is created in the thread's keyring, which ends with the thread, and is linked to the session's only after its
 timeout is set. So a killed process cannot leave a key that never expires.
@@ -38,7 +38,7 @@ class CachedKey(NamedTuple):
     seconds: float
 
 
-def keep(header: VaultHeader, master: LockedBuffer, seconds: float) -> None:
+def cache_key(header: VaultHeader, master: LockedBuffer, seconds: float) -> None:
     """Keep ``master`` for ``seconds``, instead of any key kept before.
 
     Raises:
@@ -78,8 +78,8 @@ def require_linux() -> None:
         )
 
 
-def check() -> None:
-    """Raise what `keep` would raise where there is no kernel keyring."""
+def check_available() -> None:
+    """Raise what `cache_key` would raise where there is no kernel keyring."""
     if _session() < 0:
         raise _make_unavailable_error(ctypes.get_errno())
 
@@ -108,14 +108,14 @@ def find(header: VaultHeader) -> CachedKey | None:
     return CachedKey(buffer, remaining)
 
 
-def forget(header: VaultHeader) -> bool:
+def revoke_key(header: VaultHeader) -> bool:
     """Revoke the kept master key; returns whether there was one."""
     serial = _search(header)
     return serial is not None and keyctl(_REVOKE, serial) == 0
 
 
 def _description(header: VaultHeader) -> bytes:
-    return f"factorywager:vault:{header.entry}".encode()
+    return f"factorywager:vault:{header.key_entry_name}".encode()
 
 
 def _search(header: VaultHeader) -> int | None:

@@ -22,13 +22,13 @@ from ...flow import Abandonable, Flow, Work
 from ...flow.fork_guard import fork_guard
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
-from ...model.ref import VAULT
-from ...system.files.private import create_private, discard
-from ..provider import open_native
+from ...model.ref import VAULT_KEYS_SERVICE
+from ...system.files.private import create_private, try_remove
+from ..provider import open_system_keyring
 from .home import VaultDirectory, read_key_file, read_or_create_key
 from .passphrase_file import list_other_unicode_forms, read_passphrase_file, read_passphrase_with_bom
 from .pin import KeyModePin
-from .translate import FAILURES
+from .translate import VAULT_FILE_ERRORS
 from .wire import (
     STORE,
     Mode,
@@ -70,7 +70,7 @@ class VaultKeys:
         self._ask = ask
         self._created_key_files: set[str] = set()  # key files outside the directory that a rekey under way has made
 
-    def open(self, header: VaultHeader, terms: Terms, *, is_rekeying: bool = False) -> Flow[LockedBuffer]:
+    def unwrap_master_key(self, header: VaultHeader, terms: Terms, *, is_rekeying: bool = False) -> Flow[LockedBuffer]:
         """The master key, which the caller wipes.
 
         Args:
@@ -95,10 +95,10 @@ class VaultKeys:
         """The key that encrypts a header's master key, and the master key; the caller wipes both.
 
         Args:
-            is_rekeying: see `open`.
+            is_rekeying: see `unwrap_master_key`.
 
         Raises:
-            StoreError: see `open`.
+            StoreError: see `unwrap_master_key`.
         """
         if not is_rekeying:
             self.pin.check(header.mode)
@@ -120,7 +120,7 @@ class VaultKeys:
             key.wipe()
         raise AuthenticationError(WRONG_PASSPHRASE, hint=_TRY_AGAIN, store=STORE)
 
-    def make(
+    def make_header_and_key(
         self,
         vault: str,
         mode: Mode,
@@ -155,18 +155,19 @@ class VaultKeys:
                 raise _make_key_exists_error(path)
         return header, random_key()
 
-    def store(self, header: VaultHeader, key: LockedBuffer, terms: Terms, *, must_be_new: bool) -> Flow[None]:
-        """Put a new generation's key where `open` looks for it.
+    def save_key(self, header: VaultHeader, key: LockedBuffer, terms: Terms, *, must_be_new: bool) -> Flow[None]:
+        """Put a new generation's key where `unwrap_master_key` looks for it.
 
         Args:
-            must_be_new: whether a key file outside the vault's directory must be new; else `make` has found or made it.
+            must_be_new: whether a key file outside the vault's directory must be new; else `make_header_and_key` has
+            found or made it.
         """
         if header.mode is Mode.SEALED:
             value = Secret.adopt(encode_hex_key(key))
             try:
                 from ..store import Options
 
-                yield from self.os_store().set(Ref(VAULT, header.entry), value, terms, Options())
+                yield from self.os_store().set(Ref(VAULT_KEYS_SERVICE, header.key_entry_name), value, terms, Options())
             finally:
                 value.wipe()
         elif header.mode is Mode.KEY_FILE:
@@ -187,37 +188,37 @@ class VaultKeys:
 
     def _write_key_file(self, name: str, key: LockedBuffer, *, must_be_new: bool) -> None:
         if not os.path.isabs(name):
-            create_private(self._home.file(name), key.view, FAILURES)
+            create_private(self._home.file(name), key.view, VAULT_FILE_ERRORS)
         elif must_be_new:
             from ...system.files.writing import create_atomically
 
-            if not create_atomically(name, key.view, FAILURES):
+            if not create_atomically(name, key.view, VAULT_FILE_ERRORS):
                 raise _make_key_exists_error(name)
             self._created_key_files.add(name)
 
     def remove_uncommitted_key(self, header: VaultHeader, terms: Terms) -> Flow[None]:
-        """Remove what `store` put outside the vault's directory, of a generation that will never be committed."""
+        """Remove what `save_key` put outside the vault's directory, of a generation that will never be committed."""
         if header.key_file in self._created_key_files:
             self._created_key_files.discard(header.key_file)
-            discard(header.key_file)
+            try_remove(header.key_file)
         yield from self.remove(header, terms)
 
     def remove(self, header: VaultHeader, terms: Terms) -> Flow[None]:
-        """Remove what `store` put outside the vault's directory, of a generation that is no longer current."""
+        """Remove what `save_key` put outside the vault's directory, of a generation that is no longer current."""
         if header.mode is Mode.SEALED:
             try:
-                yield from self.os_store().delete(Ref(VAULT, header.entry), terms)
+                yield from self.os_store().delete(Ref(VAULT_KEYS_SERVICE, header.key_entry_name), terms)
             except StoreError:
                 return  # the key opens nothing any more, and the change that is complete must not be reported as failed
         elif header.mode is Mode.PASSPHRASE:
             from . import kernel_keyring
 
-            yield Work(lambda: kernel_keyring.forget(header), terms.deadline)
+            yield Work(lambda: kernel_keyring.revoke_key(header), terms.deadline)
 
     def os_store(self) -> Store:
         """The OS store of the sealed mode."""
         if self._os_store is None:
-            self._os_store = open_native(self._home.settings)
+            self._os_store = open_system_keyring(self._home.settings)
         return self._os_store
 
     def _from_file(self, header: VaultHeader, is_rekeying: bool) -> tuple[LockedBuffer, LockedBuffer]:
@@ -323,7 +324,7 @@ class VaultKeys:
         return header, (yield from _derive_passphrase_key(passphrase, header, terms))
 
     def _from_os_store(self, header: VaultHeader, terms: Terms) -> Flow[LockedBuffer]:
-        os_store, ref = self.os_store(), Ref(VAULT, header.entry)
+        os_store, ref = self.os_store(), Ref(VAULT_KEYS_SERVICE, header.key_entry_name)
         damage = None
         try:
             hex_key = yield from os_store.get(ref, terms)
@@ -335,7 +336,7 @@ class VaultKeys:
             recovered = yield from recover_stored_key(self._home, os_store, header, terms)
             if recovered is not None:
                 with suppress(StoreError):  # it is enough to open the vault now
-                    yield from self.store(header, recovered, terms, must_be_new=False)
+                    yield from self.save_key(header, recovered, terms, must_be_new=False)
                 return recovered
             raise damage or NotFoundError(
                 f"the vault's key ({ref}) was not found in the {os_store.name} store",

@@ -26,9 +26,13 @@ _PLAINTEXT_BYTES: Final = 24  # bytes of the first page that are not encrypted
 _PRIME: Final = (1 << 130) - 5
 _CLAMP: Final = 0x0FFFFFFC0FFFFFFC0FFFFFFC0FFFFFFF
 _BLOCK_MODULUS: Final = 1 << 8 * _BLOCK
-_BURST: Final = 6  # wrong bytes in a row that are repaired; a wrong solution has a chance of 2^-68
+_MAX_BURST_BYTES: Final = 6  # wrong bytes in a row that are repaired; a wrong solution has a chance of 2^-68
 
-_INDEX, _TABLE, _INNER = 10, 13, 2  # kinds of pages with rows: leaves of an index and of a table, and what is above
+_INDEX_LEAF_PAGE, _TABLE_LEAF_PAGE, _INTERIOR_PAGE = (
+    10,
+    13,
+    2,
+)  # kinds of pages with rows: leaves of an index and of a table, and what is above
 _POINTER_MAP_INTERVAL: Final = (
     _USABLE // 5 + 1
 )  # every so many pages, one lists the kinds of those after it (``auto_vacuum``)
@@ -71,7 +75,7 @@ class DamagedDatabase:
         return any(self._root(number) in (root, None) for number in sorted(self.damaged))
 
     @property
-    def lost(self) -> int:
+    def lost_page_count(self) -> int:
         """The number of damaged pages with rows, or with parts of them."""
         return sum(bool((number - 2) % _POINTER_MAP_INTERVAL) for number in self.damaged)
 
@@ -106,9 +110,9 @@ class DamagedDatabase:
 
     def _rows(self, page: bytes, start: int) -> Iterator[PageRow]:
         kind = page[start]
-        if kind not in (_INDEX, _TABLE, _INNER):
+        if kind not in (_INDEX_LEAF_PAGE, _TABLE_LEAF_PAGE, _INTERIOR_PAGE):
             return
-        first = start + (12 if kind == _INNER else 8)
+        first = start + (12 if kind == _INTERIOR_PAGE else 8)
         for offset in range(first, first + 2 * int.from_bytes(page[start + 3 : start + 5], "big"), 2):
             try:
                 yield _parse_record(self._payload(page, int.from_bytes(page[offset : offset + 2], "big"), kind))
@@ -117,10 +121,10 @@ class DamagedDatabase:
 
     def _payload(self, page: bytes, offset: int, kind: int) -> bytes:
         """Return one row's bytes, including those in overflow pages."""
-        size, offset = _read_varint(page, offset + (4 if kind == _INNER else 0))
-        if kind == _TABLE:
+        size, offset = _read_varint(page, offset + (4 if kind == _INTERIOR_PAGE else 0))
+        if kind == _TABLE_LEAF_PAGE:
             _, offset = _read_varint(page, offset)
-        max_local = _USABLE - 35 if kind == _TABLE else (_USABLE - 12) * 64 // 255 - 23
+        max_local = _USABLE - 35 if kind == _TABLE_LEAF_PAGE else (_USABLE - 12) * 64 // 255 - 23
         if size <= max_local:
             return _slice_page(page, offset, size)
         min_local = (_USABLE - 12) * 32 // 255 - 23
@@ -208,13 +212,13 @@ def _decrypt_page(raw: bytes, number: int, key: memoryview) -> bytes:
     return raw[:start] + _stream(keys.stream, counter, keys.nonce[4:], raw[start:_USABLE])
 
 
-def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True) -> bytes | None:
+def repair_page(raw: bytes, number: int, key: memoryview, *, guess_nonce: bool = True) -> bytes | None:
     """A page as it was written; ``None`` if more is wrong than can be repaired.
 
     Args:
         number: the page's, from 1.
         key: of all pages.
-        guess: whether to try the 4,096 nonces that differ in one byte, which takes far longer than all the rest.
+        guess_nonce: whether to try the 4,096 nonces that differ in one byte, which takes far longer than all the rest.
     """
     from cryptography.hazmat.primitives.poly1305 import Poly1305
 
@@ -243,13 +247,13 @@ def repair_page(raw: bytes, number: int, key: memoryview, *, guess: bool = True)
             if block >> 8 * _BLOCK == 1 and _is_burst(block ^ blocks[offset]):
                 repaired = (block - _BLOCK_MODULUS).to_bytes(_BLOCK, "little")
                 return raw[: offset * _BLOCK] + repaired + raw[(offset + 1) * _BLOCK :]
-    return _guess_nonce(text, raw[-_BLOCK:], number, key) if guess else None
+    return _guess_nonce(text, raw[-_BLOCK:], number, key) if guess_nonce else None
 
 
 def _is_burst(change: int) -> bool:
-    """Return whether all changed bits are within `_BURST` consecutive bytes."""
+    """Return whether all changed bits are within `_MAX_BURST_BYTES` consecutive bytes."""
     lowest = (change & -change).bit_length() - 1
-    return change.bit_length() - 1 >> 3 < (lowest >> 3) + _BURST
+    return change.bit_length() - 1 >> 3 < (lowest >> 3) + _MAX_BURST_BYTES
 
 
 def _guess_nonce(text: bytes, tag: bytes, number: int, key: memoryview) -> bytes | None:

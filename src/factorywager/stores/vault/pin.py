@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from ...errors import AuthenticationError, BestPracticeWarning, StoreError, warn
 from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
-from ...system.files.private import create_private, discard, make_directory
+from ...system.files.private import create_private, make_private_directory, try_remove
 from .home import VaultDirectory
 from .wire import STORE, Mode
 
@@ -29,7 +29,7 @@ class KeyModePin:
     def __init__(self, home: VaultDirectory) -> None:
         self._home = home
 
-    def modes(self) -> tuple[Mode, ...]:
+    def allowed_modes(self) -> tuple[Mode, ...]:
         """The modes that the settings allow; none if they do not limit it.
 
         Raises:
@@ -43,9 +43,9 @@ class KeyModePin:
             *((Mode.KEY_FILE,) if settings.vault_key_file else ()),
         )
 
-    def mode(self) -> Mode:
+    def default_mode(self) -> Mode:
         """The mode of a vault that is made without naming one: the one that the settings require, else a key file."""
-        modes = self.modes()
+        modes = self.allowed_modes()
         return modes[0] if modes else Mode.KEY_FILE
 
     def check(self, mode: Mode) -> None:
@@ -54,7 +54,7 @@ class KeyModePin:
         Raises:
             AuthenticationError: the settings name another one, or the key of another one.
         """
-        modes = self.modes()
+        modes = self.allowed_modes()
         if not modes or mode in modes:
             return
         setting_name = self._describe_setting()
@@ -71,9 +71,10 @@ class KeyModePin:
         Raises:
             AuthenticationError: ``FACTORYWAGER_VAULT_MODE`` names another one.
         """
-        if self._home.settings.vault_mode and mode not in self.modes():
+        if self._home.settings.vault_mode and mode not in self.allowed_modes():
             raise self._make_rejection(
-                f"the new vault would use key mode {mode}, but {self._describe_setting()} requires {self.mode()}"
+                f"the new vault would use key mode {mode}, but {self._describe_setting()} requires "
+                f"{self.default_mode()}"
             )
 
     def is_enforced(self) -> bool:
@@ -94,17 +95,17 @@ class KeyModePin:
     def record_match(self, mode: Mode) -> None:
         """Record that the vault has matched the settings, if they restrict it. From now on they are enforced."""
         marker = self._marker_path()
-        if marker is None or mode not in self.modes() or self.is_enforced():
+        if marker is None or mode not in self.allowed_modes() or self.is_enforced():
             return
         with suppress(StoreError, OSError):  # a home that cannot be written to: the settings are not enforced there
-            make_directory(os.path.dirname(marker))
+            make_private_directory(os.path.dirname(marker))
             create_private(marker, b"")
 
     def record_change(self, mode: Mode) -> None:
         """Note that the user has made this vault, or has given it this mode: earlier modes do not count."""
         marker = self._marker_path()
-        if marker is not None and mode not in self.modes():
-            discard(marker)
+        if marker is not None and mode not in self.allowed_modes():
+            try_remove(marker)
         self.record_match(mode)
 
     def _marker_path(self) -> str | None:

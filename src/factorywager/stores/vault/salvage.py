@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from .access import VaultAccess
     from .home import CurrentHeader
 
-_VERSIONS = 5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
+_VERSIONS_ROOT_PAGE = (
+    5  # the first page of this table: the third of a new file, behind the schema and the map of its pages
+)
 # Stop guessing nonces after this many failures (our choice): in another vault's file, every page fails. `recover_rows`
 # has no such limit.
 _MAX_FAILED_GUESSES = 3
@@ -74,7 +76,7 @@ class PageFile:
                 break
             raw = self.read(number)
             repaired = (
-                repair_page(raw, number, key.view, guess=failed_count < _MAX_FAILED_GUESSES)
+                repair_page(raw, number, key.view, guess_nonce=failed_count < _MAX_FAILED_GUESSES)
                 if len(raw) == PAGE_SIZE
                 else None
             )
@@ -144,11 +146,11 @@ def repair_current_database(access: VaultAccess, terms: Terms) -> Flow[bool]:
     """Repair the pages of the current database after an operation has failed."""
     home = access.home
     try:
-        current: CurrentHeader | None = yield Work(home.read, terms.deadline)
+        current: CurrentHeader | None = yield Work(home.read_header, terms.deadline)
         if current is None:
             return False
         path = home.file(current.header.database)
-        master: LockedBuffer = yield from access.keys.open(current.header, terms)
+        master: LockedBuffer = yield from access.keys.unwrap_master_key(current.header, terms)
         try:
             done: bool = yield Work(lambda: repair_pages(path, master, terms.deadline), terms.deadline)
         finally:
@@ -197,7 +199,7 @@ def recover_rows(
                 latest = max(latest, revision)
     engine.execute("update vault set revision = ?", (latest + 1,))
     # Of an entry whose own row is lost, the last value is the current one, unless that may be lost as well.
-    current_revision = "0" if source.may_lack_rows(_VERSIONS) else "revision"
+    current_revision = "0" if source.may_lack_rows(_VERSIONS_ROOT_PAGE) else "revision"
     engine.execute(
         "insert into entries select service, name, (select min(written) from versions o where o.service = v.service"  # noqa: S608 - one of two words
         f" and o.name = v.name), written, null, {current_revision} from versions v where (service, name) not in"
@@ -205,7 +207,9 @@ def recover_rows(
         " where o.service = v.service and o.name = v.name)"
     )
     lost = find_lost_entries(engine)
-    return RepairResult(int(engine.value("select count(*) from entries")) - len(lost), lost, source.lost)
+    return RepairResult(
+        int(engine.fetch_value("select count(*) from entries")) - len(lost), lost, source.lost_page_count
+    )
 
 
 def find_lost_entries(engine: VaultEngine) -> list[LostValue]:

@@ -124,7 +124,7 @@ class VaultStore:
             if error.hint != REPAIR_HINT:
                 raise
         # one statement for all of them has met a damaged page
-        return (yield from self.access.read(lambda entries: entries.get_each(service, names), terms, empty))
+        return (yield from self.access.read(lambda entries: entries.get_one_by_one(service, names), terms, empty))
 
     def set_many(self, service: str, values: Mapping[str, Secret], terms: Terms, options: Options) -> Flow[None]:
         def action(entries: VaultEntries) -> None:
@@ -163,22 +163,22 @@ class VaultStore:
             check_length(ref, view)
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        return self.dry_run_admin.write(terms, creates=bool(values))
+        return self.dry_run_admin.check_write(terms, creates=bool(values))
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        return self.access.read(lambda entries: entries.states(service), terms, {})
+        return self.access.read(lambda entries: entries.revision_tags(service), terms, {})
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         from ..abilities import revised
 
         def action(entries: VaultEntries) -> str | None:
-            if entries.states(*ref).get(ref.name) != revision:
+            if entries.revision_tags(*ref).get(ref.name) != revision:
                 raise revised(STORE, ref)
             if value is None:
                 entries.delete(ref)
             else:
                 entries.set(ref, value, entries.expiry(ref))
-            return entries.states(*ref).get(ref.name)
+            return entries.revision_tags(*ref).get(ref.name)
 
         return self._write(action, terms)
 
@@ -191,7 +191,7 @@ class VaultStore:
         return self.access.read(lambda entries: entries.get_version(ref, number), terms, None)
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
-        return self.access.read(lambda entries: entries.former(service, names), terms, [])
+        return self.access.read(lambda entries: entries.previous_versions(service, names), terms, [])
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         """Make a previous version current again, as a new version; the entry's expiry date stays.
@@ -216,7 +216,7 @@ class VaultStore:
             raise no_version(STORE, ref, number) from None
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
-        return self.access.write(lambda entries: entries.inherit(ref, former, since), terms)
+        return self.access.write(lambda entries: entries.insert_previous_versions(ref, former, since), terms)
 
     # --- the whole ----------------------------------------------------------------------------
 
@@ -281,7 +281,9 @@ class VaultStore:
             except ReopenNeeded:
                 from .generations import create
 
-                if (yield from create(self.access, self.access.keys.pin.mode(), terms)) and self.on_created is not None:
+                if (
+                    yield from create(self.access, self.access.keys.pin.default_mode(), terms)
+                ) and self.on_created is not None:
                     self.on_created(self.home)
 
 

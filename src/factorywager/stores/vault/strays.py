@@ -13,7 +13,7 @@ from . import header_copies
 from .home import VaultDirectory
 from .wire import STORE, VaultHeader, parse_generation
 
-ADVICE = "merge its secrets into the vault (see docs/stores/vault.md), then delete it"
+MERGE_HINT = "merge its secrets into the vault (see docs/stores/vault.md), then delete it"
 
 
 def find_strays(home: VaultDirectory, current: VaultHeader) -> list[str]:
@@ -32,7 +32,7 @@ def reject_conflicting_copies(home: VaultDirectory, current: VaultHeader) -> Non
         if name.startswith(f"vault-{current.generation}"):
             raise ConflictError(
                 f"{home.file(name)} is a conflicting copy of the vault, and would be unreadable after a key change",
-                hint=ADVICE,
+                hint=MERGE_HINT,
                 store=STORE,
             )
 
@@ -49,7 +49,7 @@ def remove_stale_generations(home: VaultDirectory, before: VaultHeader, after: V
         if proposed is not None:
             stale.append(proposed)
         if _is_obsolete(home, generation, before):
-            home.remove(generation)
+            home.remove_generation(generation)
     return stale
 
 

@@ -25,7 +25,7 @@ REPAIR_HINT = "run `fw store repair` to recover what is readable and list what i
 _DOCTOR_HINT = "run `fw doctor`"
 _BUSY_HINT = "another process is writing to the vault; try again, or increase the timeout (timeout=)"
 
-FAILURES = FileErrors(
+VAULT_FILE_ERRORS = FileErrors(
     STORE,
     {
         AccessDeniedError: "check the permissions, or set FACTORYWAGER_HOME to a different directory",
@@ -51,7 +51,7 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
         number: the errno behind an engine's error, if the engine knows it.
     """
     if isinstance(error, OSError):
-        return FAILURES.translate(error, str(error.filename or path), "use", follows_links=False)
+        return VAULT_FILE_ERRORS.translate(error, str(error.filename or path), "use", follows_links=False)
     kind = type(error).__name__  # apsw's classes are SQLite's result codes, by name
     if kind in _FILE_SYSTEM_ERRORS:
         found = _translate_errno(number, path)
@@ -89,4 +89,4 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:  # no
 
 
 def _translate_errno(number: int, path: str) -> StoreError:
-    return FAILURES.translate(OSError(number, os.strerror(number)), path, "use", follows_links=False)
+    return VAULT_FILE_ERRORS.translate(OSError(number, os.strerror(number)), path, "use", follows_links=False)

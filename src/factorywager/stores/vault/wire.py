@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 STORE = "vault"  # as `--store` and errors spell it
 FORMAT = 1  # of the header, and of how values are encrypted
 KEY_BYTES = 32
-RECORDS = (
+RECORDS_KEY_NAME = (
     "records"  # ends the names of keys that a vault has without storing them: see `ValueCipher.derive_records_key`
 )
 _NONCE_BYTES = 12
@@ -48,7 +48,7 @@ MAX_HEADER_SIZE = 16 * 1024  # bytes
 # two cores), and the pool does not survive a fork.
 _LANES = 1
 
-_KINDS = ("db", "db-journal", "key", "copy", "header")
+_FILE_EXTENSIONS = ("db", "db-journal", "key", "copy", "header")
 
 
 class Mode(StrEnum):
@@ -104,7 +104,7 @@ class VaultHeader(NamedTuple):
         return f"vault-{self.generation}.db"
 
     @property
-    def entry(self) -> str:
+    def key_entry_name(self) -> str:
         """The name of the sealed mode's entry in the OS store."""
         return f"{self.vault}-{self.generation}"
 
@@ -411,5 +411,5 @@ def parse_generation(name: str) -> str | None:
     """
     begin, _, rest = name.partition(".")
     kind, _, draft = rest.partition(".")  # a draft's name ends with 16 digits (`create_atomically`)
-    is_own = begin.startswith("vault-") and len(begin) == 38 and kind in _KINDS and len(draft) in (0, 16)
+    is_own = begin.startswith("vault-") and len(begin) == 38 and kind in _FILE_EXTENSIONS and len(draft) in (0, 16)
     return begin[6:] if is_own else None

@@ -13,14 +13,14 @@ from contextlib import suppress
 from typing import Final
 
 from ...errors import UnavailableError
-from ...model.home import default_home_without_env
+from ...model.home import vault_directory_without_env
 from ...model.named_tuple import NamedTuple
 from ...model.settings import Settings
 from .connection import NO_BUS_HINT, make_unreachable_error
 
 _RUNTIME: Final = "/run/user"  # pam_systemd(8) makes a directory there for each user who is logged in
 USER_BUS_MARK: Final = (
-    "user-bus"  # a file in `default_home_without_env`: the keyring of this HOME is on the bus in that directory
+    "user-bus"  # a file in `vault_directory_without_env`: the keyring of this HOME is on the bus in that directory
 )
 
 
@@ -40,7 +40,7 @@ def session_bus_addresses() -> list[BusAddress]:
     """The sockets to try, in order.
 
     ``DBUS_SESSION_BUS_ADDRESS``, else systemd's ``$XDG_RUNTIME_DIR/bus`` (sd_bus_open_user(3)), else the one in
-    `find_user_runtime`.
+    `find_user_runtime_dir`.
 
     Raises:
         UnavailableError: there is no such socket.
@@ -55,7 +55,7 @@ def session_bus_addresses() -> list[BusAddress]:
             "unsupported D-Bus session bus address",
             hint="set DBUS_SESSION_BUS_ADDRESS to an address that starts with unix:path= or unix:abstract=",
         )
-    runtime = os.environ.get("XDG_RUNTIME_DIR") or find_user_runtime()
+    runtime = os.environ.get("XDG_RUNTIME_DIR") or find_user_runtime_dir()
     if runtime:
         path = os.path.join(runtime, "bus")
         try:
@@ -69,7 +69,7 @@ def session_bus_addresses() -> list[BusAddress]:
     raise UnavailableError("no D-Bus session bus found", hint=NO_BUS_HINT)
 
 
-def find_user_runtime() -> str | None:
+def find_user_runtime_dir() -> str | None:
     """Return ``/run/user/UID`` if it has a bus and no variable names one, as in a cron job or an MCP server.
 
     A process that was given another home directory, such as a test, must not get the user's real keyring this way.
@@ -79,7 +79,7 @@ def find_user_runtime() -> str | None:
     directory = f"{_RUNTIME}/{os.getuid()}"
     with suppress(UnavailableError):
         if os.path.exists(f"{directory}/bus") and (
-            _has_own_home() or os.path.exists(f"{default_home_without_env()}/{USER_BUS_MARK}")
+            _has_own_home() or os.path.exists(f"{vault_directory_without_env()}/{USER_BUS_MARK}")
         ):
             return directory
     return None

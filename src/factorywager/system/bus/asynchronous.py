@@ -15,7 +15,7 @@ from ...flow import Deadline
 from ...flow.asynchronous import run
 from ...flow.wakeup import Wakeup
 from .connection import (
-    NO_ANSWER,
+    NO_RESPONSE_MESSAGE,
     Bus,
     keep_socket,
     make_closed_error,
@@ -58,7 +58,7 @@ class AsyncBus(Bus):
         while_waiting: Callable[[], object] | None = None,
         arrived: list[IncomingMessage | None] | None = None,
     ) -> list[IncomingMessage]:
-        if not self.accepts(len(calls)):
+        if not self.can_send(len(calls)):
             await self.wait_for_turn(len(calls), deadline)
         exchange = self.send(calls)
         try:
@@ -67,7 +67,7 @@ class AsyncBus(Bus):
             if not exchange.settled:
                 settled = Wakeup(self._loop)
                 exchange.on_settled = settled.wake
-                await settled.wait(deadline, NO_ANSWER)
+                await settled.wait(deadline, NO_RESPONSE_MESSAGE)
         finally:
             if arrived is not None:
                 arrived += exchange.replies
@@ -76,7 +76,7 @@ class AsyncBus(Bus):
 
     # --- the steps of a call, for callers that need no task to wait for it --------------------------
 
-    def accepts(self, calls: int) -> bool:
+    def can_send(self, calls: int) -> bool:
         """Whether this many calls can be sent now: no task is queued, and the bus has room for them."""
         return not self._queue and self._has_room(calls)
 
@@ -86,7 +86,7 @@ class AsyncBus(Bus):
         Raises:
             UnavailableError: the connection is closed, or the parent process's.
         """
-        if self.inherited:
+        if self.is_inherited:
             raise make_forked_error()
         if self.closed:
             raise make_disconnected_error()
@@ -105,7 +105,7 @@ class AsyncBus(Bus):
         wakeup = Wakeup(self._loop)
         self._queue.append((wakeup, calls))
         try:
-            await wakeup.wait(deadline, NO_ANSWER)
+            await wakeup.wait(deadline, NO_RESPONSE_MESSAGE)
         except BaseException:
             if (wakeup, calls) in self._queue:
                 self._queue.remove((wakeup, calls))
@@ -127,23 +127,23 @@ class AsyncBus(Bus):
 
     async def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
         while not subscription.ready:
-            if self.inherited:
+            if self.is_inherited:
                 raise make_forked_error()
             if self.closed:
                 raise make_disconnected_error()
             arrived = Wakeup(self._loop)
             subscription.on_message = arrived.wake
-            await arrived.wait(deadline, NO_ANSWER)
+            await arrived.wait(deadline, NO_RESPONSE_MESSAGE)
         return subscription.take()
 
-    def post(self, call: MethodCall) -> None:
-        if not self.closed and not self.inherited and not self._loop.is_closed():
+    def send_without_reply(self, call: MethodCall) -> None:
+        if not self.closed and not self.is_inherited and not self._loop.is_closed():
             data, exchange = self.router.send([call])
             self.router.forget(exchange)
             self._write(data)
 
-    def end(self, subscription: Subscription) -> None:
-        self._on_loop(partial(self.router.end, subscription))
+    def end_subscription(self, subscription: Subscription) -> None:
+        self._on_loop(partial(self.router.end_subscription, subscription))
 
     def close(self) -> None:
         self._on_loop(partial(self._end, make_closed_error()))
@@ -183,18 +183,18 @@ class AsyncBus(Bus):
             self._loop.remove_writer(self._descriptor)
 
     def _read(self) -> None:
-        if not self.inherited and (error := self.receive_from(self._socket)):
+        if not self.is_inherited and (error := self.receive_from(self._socket)):
             self._end(error)
 
     def _end(self, error: StoreError) -> None:
         if not self.closed:
             self.closed = True
             # a forked child shares the parent's epoll instance: removing the reader there would deafen the parent
-            if not self._loop.is_closed() and not self.inherited:
+            if not self._loop.is_closed() and not self.is_inherited:
                 self._loop.remove_reader(self._descriptor)
                 self._loop.remove_writer(self._descriptor)
             self._release(self._socket)
-        if not self.inherited:  # as in `BlockingBus`
+        if not self.is_inherited:  # as in `BlockingBus`
             self.router.fail(error)
             self._wake_waiters()
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ...errors import StoreError
 from ...flow import Deadline, ReentryGuard, blocking
 from .connection import (
-    NO_ANSWER,
+    NO_RESPONSE_MESSAGE,
     Bus,
     keep_socket,
     make_closed_error,
@@ -74,12 +74,12 @@ class BlockingBus(Bus):
 
     def _send(self, calls: Sequence[MethodCall], deadline: Deadline) -> Exchange:
         """Write the calls as soon as the bus accepts so many more from us."""
-        if self.inherited:
+        if self.is_inherited:
             raise make_forked_error()
         while True:
             writing = self._writing
             if not writing.acquire(blocking=False) and not writing.acquire(timeout=_to_lock_timeout(deadline)):
-                raise deadline.error(NO_ANSWER)
+                raise deadline.error(NO_RESPONSE_MESSAGE)
             try:
                 if self.closed:
                     raise make_disconnected_error()
@@ -96,24 +96,24 @@ class BlockingBus(Bus):
             self._read_until(lambda: self.closed or self.router.has_room(len(calls)), deadline)
 
     def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> IncomingMessage:
-        if self.inherited:
+        if self.is_inherited:
             raise make_forked_error()
         with self._reentry_guard.thread_lock():
             self._read_until(lambda: subscription.ready, deadline)
         return subscription.take()
 
-    def end(self, subscription: Subscription) -> None:
-        self.router.end(subscription)
-        if self.inherited:
+    def end_subscription(self, subscription: Subscription) -> None:
+        self.router.end_subscription(subscription)
+        if self.is_inherited:
             return
         with self._lock:
             self._state.notify_all()
         if self._reading:
-            self.post(ping())  # its reply wakes the thread that reads, which may be the one that waits
+            self.send_without_reply(ping())  # its reply wakes the thread that reads, which may be the one that waits
 
-    def post(self, call: MethodCall) -> None:
+    def send_without_reply(self, call: MethodCall) -> None:
         if (
-            self.inherited or self._reentry_guard.is_entered
+            self.is_inherited or self._reentry_guard.is_entered
         ):  # here: a collected object's `close`, in the middle of this thread's call
             return
         if not self._writing.acquire(timeout=_SECONDS_TO_POST):
@@ -182,13 +182,13 @@ class BlockingBus(Bus):
         self._others += 1
         try:
             if not self._state.wait(deadline.remaining()):
-                raise deadline.error(NO_ANSWER)
+                raise deadline.error(NO_RESPONSE_MESSAGE)
         finally:
             self._others -= 1
 
     def _read(self, deadline: Deadline) -> None:
         if not self._wait(_READ, deadline):
-            raise deadline.error(NO_ANSWER)
+            raise deadline.error(NO_RESPONSE_MESSAGE)
         try:
             error = self.receive_from(self._socket)
         except BaseException:
@@ -216,13 +216,13 @@ class BlockingBus(Bus):
     def _end(self, error: StoreError) -> None:
         if not self.closed:
             self.closed = True
-            if not self.inherited:  # shutdown(2) would end the parent's connection too
+            if not self.is_inherited:  # shutdown(2) would end the parent's connection too
                 with contextlib.suppress(OSError):
                     self._socket.shutdown(SHUT_RDWR)  # wakes a thread that polls; close alone would not
             # A thread about to poll would wait for whatever gets this descriptor's number next, so it closes it itself.
             if not self._reading:
                 self._release(self._socket)
-        if not self.inherited:  # no thread waits in a child, and a lock that `fail` needs may be taken for ever
+        if not self.is_inherited:  # no thread waits in a child, and a lock that `fail` needs may be taken for ever
             self.router.fail(error)
 
     def __del__(self) -> None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .wire.message import MethodCall
     from .wire.received import IncomingMessage
 
-CHUNK = 65536  # bytes asked of the socket at once
+RECV_SIZE = 65536  # bytes asked of the socket at once
 _RETRY_HINT: Final = "try again, or run `fw doctor` to check the store"
 NO_BUS_HINT: Final = (
     "start a session bus with `dbus-run-session -- $SHELL`, or use the vault instead of the keyring "
@@ -64,7 +64,7 @@ class Bus(ABC):
         self._user = None if connection is None else get_peer_uid(connection)
 
     @property
-    def inherited(self) -> bool:
+    def is_inherited(self) -> bool:
         """Whether this is a forked child's copy, not to be used or closed: the connection is still the parent's."""
         return os.getpid() != self._pid
 
@@ -80,7 +80,7 @@ class Bus(ABC):
     def receive_from(self, connection: socket.socket) -> StoreError | None:
         """Pass on what the bus sent; returns the error that ends the connection, if there is one."""
         try:
-            data = connection.recv(CHUNK)
+            data = connection.recv(RECV_SIZE)
         except BlockingIOError:
             return None
         except OSError:
@@ -110,13 +110,13 @@ class Bus(ABC):
     def wait_for_signal(self, subscription: Subscription, deadline: Deadline) -> Any:
         """The next signal of a subscription, or an awaitable of it."""
 
-    def end(self, subscription: Subscription) -> None:
+    def end_subscription(self, subscription: Subscription) -> None:
         """End a subscription; a caller that waits for its next signal gets `UnavailableError`.  Any thread may call
         this."""
-        self.router.end(subscription)
+        self.router.end_subscription(subscription)
 
     @abstractmethod
-    def post(self, call: MethodCall) -> None:
+    def send_without_reply(self, call: MethodCall) -> None:
         """Send a call without waiting for its reply, if the connection still works."""
 
     @abstractmethod
@@ -196,4 +196,4 @@ def make_forked_error() -> UnavailableError:
     )
 
 
-NO_ANSWER: Final = "the keyring service did not respond"
+NO_RESPONSE_MESSAGE: Final = "the keyring service did not respond"

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from ...flow import Deadline, Flow, Request
 from .address import BusAddress, session_bus_addresses
 from .connection import (
-    CHUNK,
+    RECV_SIZE,
     choose_connect_error,
     get_peer_uid,
     keep_socket,
@@ -175,7 +175,7 @@ class _Exchange(Request[bytes]):
         self._socket.settimeout(self._deadline.remaining())
         self._socket.sendall(self._line)
         self._socket.settimeout(self._deadline.remaining())
-        return self._socket.recv(CHUNK)
+        return self._socket.recv(RECV_SIZE)
 
     async def perform_async(self) -> bytes:
         import asyncio
@@ -183,4 +183,4 @@ class _Exchange(Request[bytes]):
         loop = asyncio.get_running_loop()
         async with asyncio.timeout(self._deadline.remaining()):
             await loop.sock_sendall(self._socket, self._line)
-            return await loop.sock_recv(self._socket, CHUNK)
+            return await loop.sock_recv(self._socket, RECV_SIZE)

@@ -45,11 +45,11 @@ _MYSQL_MODES: Final = {  # in lower case
     "skip-verify": TlsMode.REQUIRE,  # Go's driver
     "trust": TlsMode.REQUIRE,  # MariaDB's Connector/J
 }
-_FLAGS: Final = {
+_BOOLEANS: Final = {
     **dict.fromkeys(("true", "1", "yes", "on"), True),
     **dict.fromkeys(("false", "0", "no", "off"), False),
 }
-_NEGATED: Final = {word: not flag for word, flag in _FLAGS.items()}
+_NEGATED: Final = {word: not flag for word, flag in _BOOLEANS.items()}
 _CERT_REQUIREMENTS: Final = {
     **dict.fromkeys(("none", "cert_none", "false", "0"), False),
     **dict.fromkeys(("required", "cert_required", "optional", "cert_optional", "1", "2"), True),
@@ -58,7 +58,7 @@ _VERSIONS: Final = {"tlsv1": "TLSv1", "tlsv1.1": "TLSv1_1", "tlsv1.2": "TLSv1_2"
 _AUTH_METHODS: Final = frozenset({"password", "md5", "gss", "sspi", "scram-sha-256", "oauth", "none"})
 
 # The keys of the next two tables are normalized option names.
-_TEXTS: Final = {
+_TEXT_OPTIONS: Final = {
     **dict.fromkeys(("sslrootcert", "rootcertificate", "sslca", "sslcapath", "sslcacerts", "sslcadata"), "ca"),
     **dict.fromkeys(("cacertfile", "cafile", "capath", "attrsslca", "serversslcert"), "ca"),
     **dict.fromkeys(("sslcert", "sslcertfile", "certfile"), "cert"),
@@ -67,17 +67,17 @@ _TEXTS: Final = {
     "sslcrl": "crl",
     "sslpassword": "key_password",
 }
-_CHOICES: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
-    **dict.fromkeys(("sslverifycert", "sslverifyservercert", "verifyservercertificate"), ("verify", _FLAGS)),
-    **dict.fromkeys(("sslrejectunauthorized", "tlsrejectunauthorized"), ("verify", _FLAGS)),
+_CHOICE_OPTIONS: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
+    **dict.fromkeys(("sslverifycert", "sslverifyservercert", "verifyservercertificate"), ("verify", _BOOLEANS)),
+    **dict.fromkeys(("sslrejectunauthorized", "tlsrejectunauthorized"), ("verify", _BOOLEANS)),
     **dict.fromkeys(("trustservercertificate", "noverifyssl"), ("verify", _NEGATED)),
-    **dict.fromkeys(("sslverifyidentity", "sslcheckhostname"), ("verify_host", _FLAGS)),
+    **dict.fromkeys(("sslverifyidentity", "sslcheckhostname"), ("verify_host", _BOOLEANS)),
     "disablesslhostnameverification": ("verify_host", _NEGATED),
     "sslfactory": ("verify", {"org.postgresql.ssl.nonvalidatingfactory": False}),
     "sslcertreqs": ("verify", _CERT_REQUIREMENTS),
     "sslaccept": ("verify", {"strict": True, "accept_invalid_certs": False}),
     "verify": ("verify", {"verify_peer": True, "verify_none": False}),
-    "requiressl": ("encrypt", _FLAGS),
+    "requiressl": ("encrypt", _BOOLEANS),
     "ssldisabled": ("enable", _NEGATED),
     "skipssl": ("enable", _NEGATED),
     "sslminprotocolversion": ("min_version", _VERSIONS),
@@ -87,13 +87,13 @@ _CHOICES: Final[Mapping[str, tuple[str, Mapping[str, Any]]]] = {
     # These values change nothing about what a server must prove.
     "gssencmode": ("", {"disable": None, "prefer": None}),
     "sslnegotiation": ("", {"postgres": None}),
-    "sslsni": ("", _FLAGS),
-    "sslcompression": ("", _FLAGS),
+    "sslsni": ("", _BOOLEANS),
+    "sslcompression": ("", _BOOLEANS),
 }
 _CASE_SENSITIVE: Final = ("channelbinding", "sslcertmode", "gssencmode", "sslnegotiation")  # their values, in libpq
 _SWITCHES: Final = ("ssl", "tls", "usessl", "usetls", "sslenabled", "tlsenabled", "enablessl", "enabletls")
 # For these settings, the larger value is the stricter one.
-_ORDERED: Final = ("mode", "enable", "encrypt", "verify", "verify_host", "channel_binding", "min_version")
+_STRICTEST_WINS: Final = ("mode", "enable", "encrypt", "verify", "verify_host", "channel_binding", "min_version")
 
 
 def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, str]) -> TlsPolicy:
@@ -159,7 +159,7 @@ def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source:
         if dialect.needs_ca_file(normalize_name(name), text):
             settings["needs_ca"] = True
         for setting, value in translated:
-            if setting in _ORDERED:
+            if setting in _STRICTEST_WINS:
                 settings[setting] = max(value, settings.get(setting, value))
             elif setting and settings.setdefault(setting, value) != value:
                 raise ArgumentValueError(f"{shown} in {source} contradicts an earlier option; remove one of them")
@@ -181,15 +181,15 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
         yield "enable", True
         for member, value in members.items():
             yield from _translate_option(dialect, f"ssl{normalize_name(member)}", str(value))
-    elif name in _SWITCHES and text.lower() in _FLAGS:
+    elif name in _SWITCHES and text.lower() in _BOOLEANS:
         # useSSL=true verifies the server in MariaDB's Connector/J, but not in MySQL's.
         only_encrypts = (dialect.engine, name) == ("mysql", "usessl") and dialect[1:] != ("jdbc", "mariadb")
-        yield "encrypt" if only_encrypts else "enable", _FLAGS[text.lower()]
+        yield "encrypt" if only_encrypts else "enable", _BOOLEANS[text.lower()]
     elif name in _SWITCHES or name == "sslmode":
         yield "mode", _parse_mode(dialect, text)
-    elif name in _TEXTS:
+    elif name in _TEXT_OPTIONS:
         if text:
-            yield _TEXTS[name], text
+            yield _TEXT_OPTIONS[name], text
     elif name == "requireauth":
         if text:
             yield "auth_methods", _parse_auth_methods(text)
@@ -197,7 +197,7 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
         versions = [_choose(_VERSIONS, each.strip()) for each in text.split(",")]
         yield from (("min_version", min(versions)), ("max_version", max(versions)))
     else:
-        setting, choices = _CHOICES[name]
+        setting, choices = _CHOICE_OPTIONS[name]
         yield setting, _choose(choices, text, exactly=dialect.is_libpq and name in _CASE_SENSITIVE)
         if name.endswith("rejectunauthorized"):  # a member of Node's `ssl` object, whose presence turns TLS on
             yield "enable", True

@@ -33,7 +33,7 @@ BLOCKED_BY_MACOS: Final = (
     "blocked by privacy settings: give your terminal Full Disk Access in System Settings > Privacy & Security, "
     "then restart it"
 )
-IN_CLOUD: Final = "only in the cloud, and was not downloaded"
+CLOUD_ONLY_REASON: Final = "only in the cloud, and was not downloaded"
 
 
 class FileErrors(NamedTuple):
@@ -56,19 +56,19 @@ class FileErrors(NamedTuple):
         """
         number = error.errno or 0
         if number in _FULL:
-            return self.make(StorageFullError, f"cannot write {path}: no space left")
+            return self.make_error(StorageFullError, f"cannot write {path}: no space left")
         if number == errno.EROFS:
-            return self.make(AccessDeniedError, f"{path} is on a read-only file system")
+            return self.make_error(AccessDeniedError, f"{path} is on a read-only file system")
         if number in _DENIED:
-            return self._explain_other_owner(path, action) or self.make(
+            return self._explain_other_owner(path, action) or self.make_error(
                 AccessDeniedError, f"permission denied: cannot {action} {path}"
             )
         if number == errno.ELOOP and not follows_links:
-            return self.make(AccessDeniedError, f"{path} is a symbolic link")
+            return self.make_error(AccessDeniedError, f"{path} is a symbolic link")
         if number == errno.ENOENT or (number == errno.ENOTDIR and action == "read"):
-            return self.make(NotFoundError, f"file not found: {path}")
-        text = _TEXTS.get(number) or (error.strerror or "input/output error").lower()
-        failure = self.make(PlatformError, f"{path}: {text}", native=number or None)
+            return self.make_error(NotFoundError, f"file not found: {path}")
+        text = _ERRNO_MESSAGES.get(number) or (error.strerror or "input/output error").lower()
+        failure = self.make_error(PlatformError, f"{path}: {text}", native=number or None)
         if out_of_files(number):
             failure.hint = CLOSE_FILES
         return failure
@@ -84,7 +84,7 @@ class FileErrors(NamedTuple):
 
         for each in (path, os.path.dirname(path)):  # the second, if it cannot be looked into
             try:
-                check_status(os.lstat(each), each, self)
+                check_owner_and_mode(os.lstat(each), each, self)
             except AccessDeniedError as denied:
                 return denied if "is owned by" in denied.message else None
             except OSError:
@@ -92,18 +92,18 @@ class FileErrors(NamedTuple):
             return None
         return None
 
-    def make(self, kind: type[StoreError], message: str, *, native: int | None = None) -> StoreError:
+    def make_error(self, kind: type[StoreError], message: str, *, native: int | None = None) -> StoreError:
         """An error of this class, with the store and the hint for these files."""
         return kind(message, hint=self.hints.get(kind), store=self.store, native=native)
 
 
-_TEXTS: Final = {
+_ERRNO_MESSAGES: Final = {
     errno.ELOOP: "too many levels of symbolic links",
     errno.ENOTDIR: "part of the path is not a directory",
     errno.ENXIO: "cannot open a socket or a missing device",
 }
 
-PLAIN: Final = FileErrors()
+DEFAULT_FILE_ERRORS: Final = FileErrors()
 
 
 def describe_skip_reason(error: OSError) -> str:
@@ -175,13 +175,15 @@ def _flags(*names: str) -> int:
 # BINARY: without it Windows ends a file at a control-Z and rewrites its line ends.
 # NONBLOCK: open(2) of a named pipe would wait until another program writes to it.
 _COMMON_FLAGS: Final = _flags("O_CLOEXEC", "O_NOCTTY", "O_BINARY")
-READ: Final = os.O_RDONLY | _COMMON_FLAGS | _flags("O_NONBLOCK")
-READ_NO_LINK: Final = READ | _flags("O_NOFOLLOW")
-CREATE: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | _COMMON_FLAGS | _flags("O_NOFOLLOW")
-APPEND: Final = os.O_WRONLY | os.O_APPEND | _COMMON_FLAGS
-LOCK: Final = os.O_RDWR | os.O_CREAT | _COMMON_FLAGS | _flags("O_NOFOLLOW")
-TERMINAL: Final = os.O_RDWR | _COMMON_FLAGS
-WRITING: Final = os.O_WRONLY | os.O_RDWR  # one of them is in the flags of each descriptor that can be written to
+READ_FLAGS: Final = os.O_RDONLY | _COMMON_FLAGS | _flags("O_NONBLOCK")
+READ_NOFOLLOW_FLAGS: Final = READ_FLAGS | _flags("O_NOFOLLOW")
+CREATE_FLAGS: Final = os.O_WRONLY | os.O_CREAT | os.O_EXCL | _COMMON_FLAGS | _flags("O_NOFOLLOW")
+APPEND_FLAGS: Final = os.O_WRONLY | os.O_APPEND | _COMMON_FLAGS
+LOCK_FILE_FLAGS: Final = os.O_RDWR | os.O_CREAT | _COMMON_FLAGS | _flags("O_NOFOLLOW")
+TERMINAL_FLAGS: Final = os.O_RDWR | _COMMON_FLAGS
+WRITE_ACCESS_MASK: Final = (
+    os.O_WRONLY | os.O_RDWR
+)  # one of them is in the flags of each descriptor that can be written to
 
 BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"  # of UTF-8
 
@@ -220,10 +222,10 @@ def open_terminal(path: str) -> int:
     Raises:
         OSError: there is none.
     """
-    return os.open(path, TERMINAL)
+    return os.open(path, TERMINAL_FLAGS)
 
 
-def read_now(descriptor: int, into: bytearray | memoryview) -> int:
+def read_blocking(descriptor: int, into: bytearray | memoryview) -> int:
     """Read from a file, at most what fits; returns the number of bytes, 0 at the end.
 
     Raises:
@@ -279,7 +281,7 @@ def make_reader(descriptor: int) -> Callable[[memoryview, Deadline], int | None]
     if sys.platform == "win32":
         from .threaded_reader import ThreadedReader
 
-        return ThreadedReader(lambda into: read_now(descriptor, into)).read_into
+        return ThreadedReader(lambda into: read_blocking(descriptor, into)).read_into
     return lambda into, deadline: read_into(descriptor, into, deadline)
 
 
@@ -329,13 +331,13 @@ def fill_standard_descriptor(number: int, path: str = os.devnull) -> None:
     os.open(path, os.O_RDONLY if number == 1 else os.O_WRONLY)
 
 
-def read_from(path: str, number: int) -> None:
+def reopen_for_reading(path: str, number: int) -> None:
     """Open a file as descriptor ``number``, for reading.
 
     Raises:
         OSError: it cannot be opened.
     """
-    opened = os.open(path, READ)
+    opened = os.open(path, READ_FLAGS)
     os.dup2(opened, number)
     os.close(opened)
 
@@ -353,7 +355,7 @@ def redirect_to_null(*numbers: int) -> None:
         os.close(null)
 
 
-def may_write(descriptor: int) -> bool:
+def is_open_for_writing(descriptor: int) -> bool:
     """Whether a descriptor was opened for writing; not on Windows.
 
     Raises:
@@ -366,7 +368,7 @@ def may_write(descriptor: int) -> bool:
     return fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
 
 
-def check_status(found: os.stat_result, path: str, failures: FileErrors = PLAIN) -> None:
+def check_owner_and_mode(found: os.stat_result, path: str, failures: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Refuse a file or directory of this status if others may use it.
 
     Raises:
@@ -394,10 +396,10 @@ def _format_chmod_hint(found: os.stat_result, path: str) -> str:
     """The command that keeps other users out of a file.  All that is in this program's home must be private."""
     from shlex import quote
 
-    from ...model.home import default_home
+    from ...model.home import default_vault_directory
 
     with suppress(FactoryWagerError):
-        home = default_home()
+        home = default_vault_directory()
         if f"{path}{os.sep}".startswith(f"{home}{os.sep}"):
             return f"chmod -R go= {quote(home)}"
     return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"

@@ -18,8 +18,8 @@ from typing import Final, TypeAlias
 from ...errors import ConflictError, NotFoundError
 from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
-from .descriptor import CREATE, flush_file
-from .private import discard, get_denial_errno, write_all
+from .descriptor import CREATE_FLAGS, flush_file
+from .private import get_denial_errno, try_remove, write_all
 from .reading import FileKind, read_user_file
 
 if sys.platform == "win32":
@@ -59,25 +59,25 @@ class FileDraft(NamedTuple):
     draft_path: str
     kind: FileKind
 
-    def write(self, data: bytes, mode: int | None = None, *, within: Permissions | None = None) -> None:
+    def write(self, data: bytes, mode: int | None = None, *, max_permissions: Permissions | None = None) -> None:
         """Write the draft and sync it.
 
         Args:
             mode: its permissions, if there is no file to take them from.
-            within: who may use the data at most, whatever the file's present permissions, owner and group.
+            max_permissions: who may use the data at most, whatever the file's present permissions, owner and group.
 
         Raises:
             AccessDeniedError: the directory is not writable, or the file's owner or attributes cannot be kept.
             StorageFullError: there is no room.
         """
         try:
-            descriptor = os.open(self.draft_path, CREATE, 0o600)
+            descriptor = os.open(self.draft_path, CREATE_FLAGS, 0o600)
         except OSError as error:
             raise self._translate_error(error) from None
         try:
             try:
                 write_all(descriptor, data)
-                _copy_attributes(descriptor, self.path, mode, within)
+                _copy_attributes(descriptor, self.path, mode, max_permissions)
                 flush_file(descriptor)
             finally:
                 os.close(descriptor)
@@ -129,7 +129,7 @@ class FileDraft(NamedTuple):
             raise self._make_conflict_error()
         replace(self.draft_path, self.path)
 
-    def place(self) -> None:
+    def move_into_place(self) -> None:
         """Move the draft to its path, where no file may exist yet.
 
         Raises:
@@ -284,10 +284,10 @@ def rename_no_replace(source: str, path: str) -> None:
         if error.errno not in (*_UNSUPPORTED, errno.EPERM):
             raise
         if not _rename(source, path, _RENAME_NOREPLACE):  # exFAT on macOS: an empty file holds the name for a moment
-            os.close(os.open(path, CREATE, 0o600))
+            os.close(os.open(path, CREATE_FLAGS, 0o600))
             os.replace(source, path)
     else:
-        discard(source)
+        try_remove(source)
 
 
 def sync_directory(path: str) -> None:

@@ -10,19 +10,25 @@ from typing import Final
 from ...flow import Deadline, Flow, Pause, Work, forks
 from ...flow.abandoned_calls import get_abandoned_calls
 from ...flow.fork_guard import fork_guard
-from .descriptor import LOCK, PLAIN, READ_NO_LINK, FileErrors
+from .descriptor import DEFAULT_FILE_ERRORS, LOCK_FILE_FLAGS, READ_NOFOLLOW_FLAGS, FileErrors
 
 _PAUSE: Final = 0.02  # seconds between two tries: flock(2) cannot wait with a limit
 
 
 def acquire(
-    path: str, deadline: Deadline, *, busy: str, hint: str, errors: FileErrors = PLAIN, create: bool = True
+    path: str,
+    deadline: Deadline,
+    *,
+    busy_message: str,
+    hint: str,
+    errors: FileErrors = DEFAULT_FILE_ERRORS,
+    create: bool = True,
 ) -> Flow[FileLock]:
     """The lock, held until it is closed.
 
     Args:
         path: of the lock file.
-        busy, hint: what to report, and to advise, if the lock is not free in time.
+        busy_message, hint: what to report, and to advise, if the lock is not free in time.
         create: whether it is made if there is none.
 
     Raises:
@@ -34,7 +40,7 @@ def acquire(
     try:
         while not lock.try_acquire():
             if deadline.passed:
-                raise deadline.error(busy, hint=hint, unsent=True)
+                raise deadline.error(busy_message, hint=hint, unsent=True)
             yield Pause(_PAUSE)
     except BaseException:
         lock.close()
@@ -50,11 +56,11 @@ class FileLock:
     the lock would last as long as the child.
     """
 
-    def __init__(self, path: str, errors: FileErrors = PLAIN, *, create: bool = True) -> None:
+    def __init__(self, path: str, errors: FileErrors = DEFAULT_FILE_ERRORS, *, create: bool = True) -> None:
         self._path = path
         self._failures = errors
         with fork_guard:
-            self._descriptor = _open(path, errors, LOCK if create else READ_NO_LINK)
+            self._descriptor = _open(path, errors, LOCK_FILE_FLAGS if create else READ_NOFOLLOW_FLAGS)
             forks.reset_in_child(self)
 
     def try_acquire(self) -> bool:

@@ -9,12 +9,20 @@ import sys
 from contextlib import suppress
 from time import sleep
 
-from .descriptor import CREATE, PLAIN, READ_NO_LINK, FileErrors, check_status, flush_file, read_now
+from .descriptor import (
+    CREATE_FLAGS,
+    DEFAULT_FILE_ERRORS,
+    READ_NOFOLLOW_FLAGS,
+    FileErrors,
+    check_owner_and_mode,
+    flush_file,
+    read_blocking,
+)
 
 _TRIES, _PAUSE = 20, 0.01  # seconds
 
 
-def make_directory(path: str, errors: FileErrors = PLAIN) -> None:
+def make_private_directory(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Make a directory, and those above it, unless it is there; check that it is private.
 
     Raises:
@@ -27,7 +35,7 @@ def make_directory(path: str, errors: FileErrors = PLAIN) -> None:
         status = os.stat(path)
     except OSError as error:
         raise errors.translate(error, path, "use") from None
-    check_status(status, path, errors)
+    check_owner_and_mode(status, path, errors)
 
 
 def _check_sudo_caller(path: str, errors: FileErrors) -> None:
@@ -44,7 +52,7 @@ def _check_sudo_caller(path: str, errors: FileErrors) -> None:
     with suppress(OSError):
         status = os.stat(path)
         if str(status.st_uid) == caller:
-            check_status(status, path, errors)
+            check_owner_and_mode(status, path, errors)
 
 
 def _make(path: str, *, is_retry: bool = False) -> None:
@@ -71,8 +79,8 @@ def _make(path: str, *, is_retry: bool = False) -> None:
             raise
 
 
-def check_can_make_directory(path: str, errors: FileErrors = PLAIN, *, exists: bool = False) -> None:
-    """Raise what `make_directory`, and making a file in it, would raise, as far as that can be known beforehand.
+def check_can_make_directory(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS, *, exists: bool = False) -> None:
+    """Raise what `make_private_directory`, and making a file in it, would raise, as far as can be known beforehand.
 
     Args:
         exists: it must be there, and need not be private.
@@ -93,11 +101,11 @@ def check_can_make_directory(path: str, errors: FileErrors = PLAIN, *, exists: b
     except OSError as error:
         raise errors.translate(error, path, "use") from None
     if not exists:
-        check_status(status, path, errors)
+        check_owner_and_mode(status, path, errors)
     check_writable(path, errors)
 
 
-def check_writable(path: str, errors: FileErrors = PLAIN) -> None:
+def check_writable(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Raise what writing to a file, or making one in a directory, would raise for want of permission.
 
     Raises:
@@ -134,7 +142,7 @@ def get_denial_errno(path: str) -> int:
         return errno.EACCES
 
 
-def make_public_directory(path: str, errors: FileErrors = PLAIN) -> None:
+def make_public_directory(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Make a directory, and those above it, with the user's usual mode, unless it is there.
 
     Raises:
@@ -147,7 +155,7 @@ def make_public_directory(path: str, errors: FileErrors = PLAIN) -> None:
         raise errors.translate(error, path, "write to") from None
 
 
-def create_private(path: str, data: bytes | memoryview, errors: FileErrors = PLAIN) -> None:
+def create_private(path: str, data: bytes | memoryview, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Write a new private file and sync it.
 
     Raises:
@@ -156,7 +164,7 @@ def create_private(path: str, data: bytes | memoryview, errors: FileErrors = PLA
     """
     try:
         # The mode is set at creation: before a later chmod, others could open it.
-        descriptor = os.open(path, CREATE, 0o600)
+        descriptor = os.open(path, CREATE_FLAGS, 0o600)
     except FileExistsError:
         raise
     except OSError as error:
@@ -166,7 +174,7 @@ def create_private(path: str, data: bytes | memoryview, errors: FileErrors = PLA
         flush_file(descriptor)
     except BaseException as error:  # Ctrl-C too
         os.close(descriptor)  # before it is removed: Windows keeps a file that is open
-        discard(path)
+        try_remove(path)
         if isinstance(error, OSError):
             raise errors.translate(error, path, "use") from None
         raise
@@ -178,13 +186,13 @@ def _open_to_read(path: str) -> int:
     if os.name == "nt":
         for _ in range(_TRIES):
             try:
-                return os.open(path, READ_NO_LINK)
+                return os.open(path, READ_NOFOLLOW_FLAGS)
             except PermissionError:
                 sleep(_PAUSE)
-    return os.open(path, READ_NO_LINK)
+    return os.open(path, READ_NOFOLLOW_FLAGS)
 
 
-def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.stat_result | None:
+def read_private(path: str, into: memoryview, errors: FileErrors = DEFAULT_FILE_ERRORS) -> os.stat_result | None:
     """Read a private file's first bytes into memory of the caller's; ``None`` if there is no such file.
 
     Returns:
@@ -203,9 +211,9 @@ def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.
     try:
         status = os.fstat(descriptor)
         _check_regular(status)  # first: no hint may be to change the mode of a device
-        check_status(status, path, errors)
+        check_owner_and_mode(status, path, errors)
         size = 0
-        while size < len(into) and (count := read_now(descriptor, into[size:])):
+        while size < len(into) and (count := read_blocking(descriptor, into[size:])):
             size += count
         if size != min(status.st_size, len(into)):
             raise OSError(errno.EIO, "the file changed while it was being read")
@@ -216,7 +224,7 @@ def read_private(path: str, into: memoryview, errors: FileErrors = PLAIN) -> os.
         os.close(descriptor)
 
 
-def check_private(path: str, errors: FileErrors = PLAIN) -> None:
+def check_private(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Reject a file that other users can access.
 
     Raises:
@@ -236,7 +244,7 @@ def check_private(path: str, errors: FileErrors = PLAIN) -> None:
         _check_regular(status)
     except OSError as error:
         raise errors.translate(error, path, "use", follows_links=False) from None
-    check_status(status, path, errors)
+    check_owner_and_mode(status, path, errors)
 
 
 def _check_regular(status: os.stat_result) -> None:
@@ -248,13 +256,13 @@ def _check_regular(status: os.stat_result) -> None:
         raise OSError(errno.EINVAL, "not a regular file")
 
 
-def discard(path: str) -> None:
+def try_remove(path: str) -> None:
     """Remove a file if it is there and can be removed."""
     with suppress(OSError):
         os.unlink(path)
 
 
-def remove(path: str, errors: FileErrors = PLAIN) -> None:
+def remove(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Remove a file unless it is gone already.
 
     Raises:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
 from ...flow.request import Deadline
 from ...model.named_tuple import NamedTuple
-from .descriptor import PLAIN, READ, READ_NO_LINK, FileErrors, read_into, read_now
+from .descriptor import DEFAULT_FILE_ERRORS, READ_FLAGS, READ_NOFOLLOW_FLAGS, FileErrors, read_blocking, read_into
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -43,7 +43,7 @@ class FileKind(NamedTuple):
 
     noun: str
     max_size: int
-    errors: FileErrors = PLAIN
+    errors: FileErrors = DEFAULT_FILE_ERRORS
     hint: str | None = None  # for a directory or a device
 
     def check_size(self, path: str, size: int) -> None:
@@ -72,7 +72,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
         DeadlineError: it is a pipe, and its writer did not finish.
     """
     try:
-        descriptor = os.dup(0) if path == STDIN else os.open(path, READ)
+        descriptor = os.dup(0) if path == STDIN else os.open(path, READ_FLAGS)
     except OSError as error:
         raise kind.errors.translate(error, path, "read") from None
     path = describe_path(path)
@@ -113,7 +113,7 @@ def open_user_file(path: str, kind: FileKind) -> int:
     .. versionadded:: 1.4
     """
     try:
-        descriptor = os.open(path, READ)
+        descriptor = os.open(path, READ_FLAGS)
     except OSError as error:
         raise kind.errors.translate(error, path, "read") from None
     if not stat.S_ISREG(os.fstat(descriptor).st_mode):
@@ -128,7 +128,7 @@ def open_no_follow(path: str | Path) -> int:
     Raises:
         OSError: it cannot be opened, or is a link.
     """
-    return os.open(path, READ_NO_LINK)
+    return os.open(path, READ_NOFOLLOW_FLAGS)
 
 
 def read_regular_file(path: str | Path, max_size: int) -> bytes:
@@ -159,7 +159,9 @@ def decode_file_text(raw: bytes | bytearray) -> str:
     return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
 
 
-def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_from: str | None = None) -> bytes | None:
+def read_trusted_file(
+    path: str, max_size: int, errors: FileErrors = DEFAULT_FILE_ERRORS, *, found_from: str | None = None
+) -> bytes | None:
     """The first ``max_size`` bytes of a file that controls this program; ``None`` if there is no such file.
 
     A file that another user owns or may write is refused, as git refuses another user's repository: its writer would
@@ -174,7 +176,7 @@ def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_fr
         PlatformError: it cannot be read, or is not a regular file.
     """
     try:
-        descriptor = os.open(path, READ_NO_LINK)
+        descriptor = os.open(path, READ_NOFOLLOW_FLAGS)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:
@@ -184,13 +186,13 @@ def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_fr
     try:
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):
-            raise errors.make(PlatformError, f"{path} is not a regular file")
+            raise errors.make_error(PlatformError, f"{path} is not a regular file")
         if found_from is None or not _is_in_checkout(path, status.st_uid, found_from):
             _check_owner(path, status, errors)
         raw = bytearray(min(max_size, status.st_size + 1))
         size = 0
         with memoryview(raw) as view:
-            while size < len(raw) and (count := read_now(descriptor, view[size:])):
+            while size < len(raw) and (count := read_blocking(descriptor, view[size:])):
                 size += count
         return bytes(raw[:size])
     except OSError as error:
@@ -200,11 +202,11 @@ def read_owned(path: str, max_size: int, errors: FileErrors = PLAIN, *, found_fr
 
 
 def may_be_planted(path: str, start: str) -> bool:
-    """Whether another user may have put a file or directory into a folder above ``start``; see `read_owned`."""
+    """Whether another user may have put a file or directory into a folder above ``start``; see `read_trusted_file`."""
     try:
         status = os.lstat(path)
         if not _is_in_checkout(path, status.st_uid, start):
-            _check_owner(path, status, PLAIN)
+            _check_owner(path, status, DEFAULT_FILE_ERRORS)
     except (OSError, AccessDeniedError):
         return True
     return False
@@ -247,7 +249,7 @@ def _check_owner(path: str, status: os.stat_result, errors: FileErrors) -> None:
         raise AccessDeniedError(f"{path} is writable by all users", hint=hint, store=errors.store)
 
 
-def stat_file(path: str, errors: FileErrors = PLAIN) -> os.stat_result:
+def stat_file(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> os.stat_result:
     """stat(2).
 
     Raises:

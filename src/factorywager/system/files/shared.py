@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from .descriptor import LOCK, PLAIN, FileErrors, flush_file, read_at, write_at
+from .descriptor import DEFAULT_FILE_ERRORS, LOCK_FILE_FLAGS, FileErrors, flush_file, read_at, write_at
 
 
 class SharedFile:
@@ -16,12 +16,12 @@ class SharedFile:
     .. versionadded:: 1.4
     """
 
-    def __init__(self, path: str, errors: FileErrors = PLAIN) -> None:
+    def __init__(self, path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
         self._path = path
         self._failures = errors
         self._descriptor = -1
         try:
-            self._descriptor = os.open(path, LOCK, 0o600)
+            self._descriptor = os.open(path, LOCK_FILE_FLAGS, 0o600)
             status = os.fstat(self._descriptor)
             self._opened = status.st_dev, status.st_ino
         except OSError as error:

@@ -11,7 +11,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import AccessDeniedError, UnavailableError
-from ...model.home import default_home, state_directory
+from ...model.home import default_vault_directory, state_directory
 from ...model.shell import join_arguments
 from .windows import check_result, load_library
 
@@ -75,7 +75,7 @@ def create_private_file(path: str, *, delete_on_close: bool = False) -> int:
 def diagnose_lockout(path: str, store: str | None) -> AccessDeniedError | None:
     """The error for a path in one of our folders that the user may not list: an earlier release made it, elevated."""
     with suppress(UnavailableError):
-        for home in filter(None, (default_home(), state_directory())):
+        for home in filter(None, (default_vault_directory(), state_directory())):
             folder = path
             while f"{folder}{os.sep}".startswith(f"{home}{os.sep}"):
                 try:

@@ -11,16 +11,16 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from ...errors import ArgumentValueError, ConflictError
-from .descriptor import APPEND, CREATE, PLAIN, FileErrors, flush_file, read_at
+from .descriptor import APPEND_FLAGS, CREATE_FLAGS, DEFAULT_FILE_ERRORS, FileErrors, flush_file, read_at
 from .exchange import rename_no_replace, replace, sync_directory
-from .private import create_private, discard, require_write_access, write_all
+from .private import create_private, require_write_access, try_remove, write_all
 
 # Linux only; elsewhere this is a directory that is opened for writing, which fails (EISDIR).
 _TMPFILE_FLAGS: Final = os.O_RDWR | getattr(os, "O_CLOEXEC", 0) | getattr(os, "O_TMPFILE", 0)
-_NAMED_FILE_FLAGS: Final = CREATE & ~os.O_WRONLY | os.O_RDWR
+_NAMED_FILE_FLAGS: Final = CREATE_FLAGS & ~os.O_WRONLY | os.O_RDWR
 
 
-def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = PLAIN) -> None:
+def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Write a file, or a new version of one, in one step; programs that read it meanwhile get the old one.
 
     A symbolic link stays one, and the file that it leads to is written.
@@ -35,7 +35,7 @@ def write_atomically(path: str, data: bytes, mode: int, errors: FileErrors = PLA
 
 @contextmanager
 def open_atomic(
-    path: str, mode: int, errors: FileErrors = PLAIN, *, overwrite: bool, is_encrypted: bool = False
+    path: str, mode: int, errors: FileErrors = DEFAULT_FILE_ERRORS, *, overwrite: bool, is_encrypted: bool = False
 ) -> Iterator[int]:
     """Yield the descriptor of a new file, which gets its name only if the block succeeds.
 
@@ -67,7 +67,7 @@ def open_atomic(
         (replace if overwrite else rename_no_replace)(temporary, path)
         sync_directory(os.path.dirname(path))
     except BaseException as error:  # Ctrl-C too: it may hold values in the clear
-        discard(temporary)
+        try_remove(temporary)
         if isinstance(error, FileExistsError):
             raise ConflictError(f"file already exists: {path}") from None
         if isinstance(error, OSError) and error.errno is not None:
@@ -120,7 +120,7 @@ def _link_or_copy(descriptor: int, temporary: str, mode: int) -> None:
         os.close(copy)
 
 
-def check_can_write(path: str, errors: FileErrors = PLAIN, *, makes_directories: bool = False) -> None:
+def check_can_write(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS, *, makes_directories: bool = False) -> None:
     """For a dry run: raise the errors that `write_atomically` would, without writing.
 
     Args:
@@ -152,14 +152,14 @@ def _resolve_file_path(path: str) -> str:
     return os.path.realpath(path)
 
 
-def append(path: str, data: bytes, errors: FileErrors = PLAIN) -> None:
+def append(path: str, data: bytes, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Write at the end of a file that is there.
 
     Raises:
         NotFoundError, AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
     """
     try:
-        descriptor = os.open(path, APPEND)
+        descriptor = os.open(path, APPEND_FLAGS)
         try:
             write_all(descriptor, data)
         finally:
@@ -168,7 +168,7 @@ def append(path: str, data: bytes, errors: FileErrors = PLAIN) -> None:
         raise errors.translate(error, path, "write to") from None
 
 
-def create_atomically(path: str, data: bytes | memoryview, errors: FileErrors = PLAIN) -> bool:
+def create_atomically(path: str, data: bytes | memoryview, errors: FileErrors = DEFAULT_FILE_ERRORS) -> bool:
     """Create a private file atomically, so that other programs never see it half-written.
 
     Returns:
@@ -180,10 +180,10 @@ def create_atomically(path: str, data: bytes | memoryview, errors: FileErrors = 
         rename_no_replace(draft, path)
         sync_directory(os.path.dirname(path))
     except FileExistsError:
-        discard(draft)
+        try_remove(draft)
         return False
     except BaseException as error:  # Ctrl-C too
-        discard(draft)
+        try_remove(draft)
         if isinstance(error, OSError):
             raise errors.translate(error, path, "use") from None
         raise

@@ -22,7 +22,7 @@ from ..launch import NotStartedError, Program
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
 
 # The signals that a supervisor passes on to its program.
-FORWARDED: Final = frozenset(
+FORWARDED_SIGNALS: Final = frozenset(
     getattr(signal, name)
     for name in (
         "SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM", "SIGCONT", "SIGTSTP", "SIGWINCH",
@@ -93,12 +93,13 @@ class ExecStatusPipe:
             os._exit(launch.NOT_FOUND)
 
 
-def fork_child(child: Callable[[], NoReturn], *, bound: bool = True) -> int:
+def fork_child(child: Callable[[], NoReturn], *, dies_with_parent: bool = True) -> int:
     """Fork; returns the number of the child.
 
     Args:
         child: what the child does.
-        bound: whether the child dies when this process does, whatever ends it.  Without us its output would be lost;
+        dies_with_parent: whether the child dies when this process does, whatever ends it.  Without us its output would
+        be lost;
             and `kill -9` of a command, which we stand for, ends the command.
     """
     if sys.platform == "win32":
@@ -107,7 +108,7 @@ def fork_child(child: Callable[[], NoReturn], *, bound: bool = True) -> int:
     pid = os.fork()
     if pid == 0:
         try:
-            if bound:
+            if dies_with_parent:
                 die_with_parent(parent)
             child()
         finally:
@@ -163,7 +164,7 @@ def run_after_exit(cleanup: Callable[[], None]) -> int:
         A descriptor: closing it is an end, too.
     """
     read_end, write_end = os.pipe()
-    fork_child(lambda: _watch(read_end, cleanup), bound=False)
+    fork_child(lambda: _watch(read_end, cleanup), dies_with_parent=False)
     os.close(read_end)
     return write_end
 
@@ -207,7 +208,7 @@ def run_silently(argv: Sequence[str]) -> None:
         os.execv(argv[0], [*argv])  # noqa: S606 - a path of ours
 
     with suppress(ChildProcessError):  # nobody has to wait for children where SIGCHLD is ignored
-        os.waitpid(fork_child(exec_program, bound=False), 0)
+        os.waitpid(fork_child(exec_program, dies_with_parent=False), 0)
 
 
 def start_background_thread(function: Callable[[], None], name: str) -> threading.Thread:

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from ...model.settings import WATCHED
+from ...model.settings import WATCHED_VARIABLE
 from ..descendants import ProcessInfo, create_mark, has_mark, list_processes, search_environments, set_mark
 from ..launch import Program
 
@@ -43,7 +43,9 @@ class CommandTree:
     def mark_program(self, program: Program) -> Iterator[Program]:
         """Start the yielded program inside this block."""
         if sys.platform != "linux":
-            program = program._replace(environment={**program.environment, WATCHED.encode(): b"%d" % self._mark})
+            program = program._replace(
+                environment={**program.environment, WATCHED_VARIABLE.encode(): b"%d" % self._mark}
+            )
         previous = set_mark(self._mark, _RLIMIT_RSS)
         try:
             yield program
@@ -71,7 +73,7 @@ class CommandTree:
                 if not is_sent:
                     _send(pid, number)
 
-    def end_rest(self, deadline: float, should_kill_now: Callable[[], bool]) -> None:
+    def terminate_survivors(self, deadline: float, should_kill_now: Callable[[], bool]) -> None:
         """After the command's exit, end what it has left behind, and wait for that.
 
         Args:
@@ -100,7 +102,7 @@ class CommandTree:
         if sys.platform == "linux":
             marked = {pid for pid in table if has_mark(pid, self._mark, _RLIMIT_RSS)}
         else:
-            marked = set(search_environments(f"{WATCHED}={self._mark}"))
+            marked = set(search_environments(f"{WATCHED_VARIABLE}={self._mark}"))
         known = {pid for pid, each in self._found.items() if pid in table and table[pid].started == each.started}
         members = marked | known | ({self._command} if is_running else set())
         while children := {pid for pid, each in table.items() if each.parent in members} - members:

@@ -15,7 +15,7 @@ from typing import Final
 
 from ...errors import PlatformError
 from ..processes import Command, python_argv
-from ..start import start
+from ..start import start_process
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -58,7 +58,7 @@ class DescriptorHolder:
         self._socket.settimeout(_REPLY_TIMEOUT)
         try:
             with open(os.devnull, "wb") as devnull:
-                self._process = start(command, child_socket.fileno(), devnull.fileno(), devnull.fileno())
+                self._process = start_process(command, child_socket.fileno(), devnull.fileno(), devnull.fileno())
         except (OSError, PlatformError):
             self._socket.close()
             raise _make_helper_error() from None
@@ -66,7 +66,7 @@ class DescriptorHolder:
             child_socket.close()
         self.directory = f"/proc/{self._process.pid}/fd/"
 
-    def take(self, descriptor: int, instead_of: int | None) -> int:
+    def hold(self, descriptor: int, instead_of: int | None) -> int:
         """Have it hold a copy of a descriptor; returns the number of that.
 
         Raises:

@@ -18,7 +18,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ...errors import PlatformError
-from ..files.descriptor import PLAIN
+from ..files.descriptor import DEFAULT_FILE_ERRORS
 from ..files.private import write_all
 from ..files.writing import write_atomically
 from .child import run_after_exit
@@ -84,7 +84,7 @@ class MemoryFiles:
         previous = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
         try:
             if self._holder is not None:
-                number = self._holder.take(descriptor, previous)
+                number = self._holder.hold(descriptor, previous)
             else:
                 number = os.dup(descriptor) if previous is None else os.dup2(descriptor, previous, inheritable=False)
         finally:
@@ -92,7 +92,7 @@ class MemoryFiles:
         self._descriptors[name] = number
         return f"{self.directory}{number}"
 
-    def hand_over(self) -> None:
+    def make_inheritable(self) -> None:
         """Make the descriptors inheritable, so that they survive the exec of the program."""
         for descriptor in self._descriptors.values():
             os.set_inheritable(descriptor, True)
@@ -124,7 +124,7 @@ class FileLink:
         self._files = MemoryFiles()
         self._held = run_after_exit(self._remove)
 
-    def show(self, text: bytes) -> None:
+    def set_contents(self, text: bytes) -> None:
         """Serve these contents to every program that opens the path from now on.
 
         Raises:
@@ -140,7 +140,7 @@ class FileLink:
         except FileExistsError:
             raise make_exists_error(self._path) from None
         except OSError as error:
-            raise PLAIN.translate(error, self._path, "use") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, self._path, "use") from None
 
     def close(self) -> None:
         self._remove()

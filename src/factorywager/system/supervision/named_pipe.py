@@ -19,7 +19,7 @@ from contextlib import suppress
 from typing import Final, NoReturn
 
 from ...errors import ConflictError, PlatformError
-from ..files.descriptor import PLAIN
+from ..files.descriptor import DEFAULT_FILE_ERRORS
 from .child import fork_child, run_after_exit
 
 if sys.platform == "win32":
@@ -52,7 +52,7 @@ class NamedPipe:
                     f"cannot create {path}: this file system does not support named pipes (FIFOs)",
                     hint="use `fw run` to pass the secrets as environment variables",
                 ) from None
-            raise PLAIN.translate(error, path, "use") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, path, "use") from None
         self._held = run_after_exit(lambda: _remove(self._path, self._spare))
         self._readers, child_socket = socket.socketpair()
         parent_pid = os.getpid()

@@ -15,7 +15,7 @@ from ..files.descriptor import make_poller
 _CHUNK: Final = 1 << 20  # bytes; a pipe holds no more (fcntl(2), F_SETPIPE_SZ)
 _BATCH_SIZE: Final = 1 << 16  # bytes; a terminal gives at most 4,095 at a time, and the filter costs as much for those
 _FIRST_READ_SIZE: Final = 1 << 12  # bytes; what comes first is not to wait until the filter is ready for much
-PAUSE: Final = 0.02  # seconds without a byte, after which a writer is taken to wait
+IDLE_SECONDS: Final = 0.02  # seconds without a byte, after which a writer is taken to wait
 
 STREAM_NAMES: Final = {(1,): "standard output", (2,): "standard error", (1, 2): "standard output and error"}
 
@@ -51,7 +51,7 @@ class OutputRelay:
 
     Attributes:
         filter: the filter, once it is made.
-        failure: the error from writing to ``target``, unless it was a broken pipe.
+        write_error: the error from writing to ``target``, unless it was a broken pipe.
         at_end: whether the whole stream has been relayed.
     """
 
@@ -59,8 +59,8 @@ class OutputRelay:
         self.source = source
         self.target = target
         self.filter: OutputFilter | None = None
-        self.failure: OSError | None = None
-        self.broken: Exception | None = None
+        self.write_error: OSError | None = None
+        self.filter_error: Exception | None = None
         self.at_end = False
         self._make_filter = make_filter
         self._stop, self._stopped = os.pipe()
@@ -91,14 +91,14 @@ class OutputRelay:
         try:
             self._pump_until_end()
         except Exception as error:  # noqa: BLE001 - on a thread; the program must not write unmasked
-            self.broken = error
+            self.filter_error = error
             self._close()
 
     def _pump_until_end(self) -> None:
         poll = make_poller([self.source, self._stop])
         waited = False
         while True:
-            ready = poll(0 if self._stopping else PAUSE if self._holds and not waited else None)
+            ready = poll(0 if self._stopping else IDLE_SECONDS if self._has_buffered and not waited else None)
             if self._stop in ready and not self._stopping:
                 self._stopping = True
                 poll = make_poller([self.source])
@@ -124,7 +124,7 @@ class OutputRelay:
                 return
 
     @property
-    def _holds(self) -> bool:
+    def _has_buffered(self) -> bool:
         return self.filter is not None and self.filter.has_buffered
 
     def _read_batch(self) -> bytes:
@@ -161,7 +161,7 @@ class OutputRelay:
                     select.select([], [self.target], [])
                 except OSError as error:
                     if error.errno not in (errno.EPIPE, errno.EIO):
-                        self.failure = error
+                        self.write_error = error
                     return False
         return True
 

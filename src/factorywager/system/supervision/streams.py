@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Final
 
 from ...model.named_tuple import NamedTuple
-from ..files.descriptor import may_write
+from ..files.descriptor import is_open_for_writing
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -53,7 +53,7 @@ def _group_descriptors(excluded_device: int | None) -> Iterator[tuple[int, ...]]
     found: dict[tuple[int, int], list[int]] = {}
     for number in (1, 2):
         with suppress(OSError):
-            if not may_write(number):
+            if not is_open_for_writing(number):
                 continue  # closed by our caller, and filled by us
             status = os.fstat(number)
             if excluded_device is not None and status.st_rdev == excluded_device:
@@ -73,7 +73,7 @@ def _stream(numbers: tuple[int, ...]) -> ProgramStream:
     modes = termios.tcgetattr(target)
     modes[1] &= ~termios.OPOST  # the outer terminal does that; `TerminalSession` has its own way
     termios.tcsetattr(inner, termios.TCSANOW, modes)
-    copy_size(target, outer)
+    copy_window_size(target, outer)
     return ProgramStream(numbers, target, inner, outer, True)
 
 
@@ -86,7 +86,7 @@ def _enlarge_pipe(pipe: int) -> None:
             fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, _PIPE_SIZE)
 
 
-def copy_size(source: int, target: int) -> None:
+def copy_window_size(source: int, target: int) -> None:
     """Give a pseudo-terminal the size of a terminal."""
     with suppress(OSError):
         fcntl.ioctl(target, termios.TIOCSWINSZ, fcntl.ioctl(source, termios.TIOCGWINSZ, bytes(_SIZE_BYTES)))

@@ -19,13 +19,13 @@ from functools import partial
 from typing import Final, NoReturn
 
 from ..launch import Program
-from ..start import is_started
-from .child import FORWARDED, ExecStatusPipe, fork_child, signal_own_group
+from ..start import is_tracked_child
+from .child import FORWARDED_SIGNALS, ExecStatusPipe, fork_child, signal_own_group
 from .command_tree import CommandTree
 from .relay import STREAM_NAMES, OutputFilter, OutputRelay
 from .renewal import ReloadPolicy
 from .signal_witness import GroupSignalProbe, keep_pending
-from .streams import ProgramStream, copy_size, is_foreground, open_program_streams
+from .streams import ProgramStream, copy_window_size, is_foreground, open_program_streams
 from .terminal import TerminalSession
 
 if sys.platform == "win32":
@@ -33,7 +33,7 @@ if sys.platform == "win32":
 
 _BY_PROCESS: Final = (0, -1, -6)  # si_code SI_USER, SI_QUEUE, SI_TKILL (sigaction(2))
 
-_ENDING: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
+_TERMINATING_SIGNALS: Final = frozenset({signal.SIGINT, signal.SIGQUIT, signal.SIGTERM, signal.SIGHUP})
 _KILL_TIMEOUT: Final = 10.0  # seconds that a program has to end before it is killed, as with docker stop and watchexec
 
 
@@ -45,7 +45,7 @@ class Supervisor:
         reload_policy: what to do when the program's values change.
 
     Attributes:
-        replaced: whether the program was stopped so that it can be restarted.
+        should_restart: whether the program was stopped so that it can be restarted.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class Supervisor:
         self._make_filter = make_filter
         self._reload_policy = reload_policy
         self._tree = CommandTree() if reload_policy is not None and reload_policy.restarts else None
-        self.replaced = False
+        self.should_restart = False
         self._is_ending = False  # whether its user has asked for that
         self._kill_at: float | None = None
         self._session: TerminalSession | None = None
@@ -74,8 +74,8 @@ class Supervisor:
         Raises:
             NotStartedError: it cannot be started.
         """
-        ignored = {number for number in FORWARDED if signal.getsignal(number) is signal.SIG_IGN}
-        signals = (FORWARDED - ignored) | {signal.SIGCHLD}
+        ignored = {number for number in FORWARDED_SIGNALS if signal.getsignal(number) is signal.SIG_IGN}
+        signals = (FORWARDED_SIGNALS - ignored) | {signal.SIGCHLD}
         inherited = signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # one that is ignored would leave us no status
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | {signal.SIGTTOU})
         unhandled = [number for number in signals if signal.getsignal(number) is signal.SIG_DFL]
@@ -103,13 +103,14 @@ class Supervisor:
         """The reasons why streams ended before the program did, other than a reader that is gone."""
         found = []
         for relay in self.relays:
-            if relay.failure is not None:
+            if relay.write_error is not None:
                 found.append(
-                    f"cannot write to file descriptor {relay.target}: {(relay.failure.strerror or '').lower()}"
+                    f"cannot write to file descriptor {relay.target}: {(relay.write_error.strerror or '').lower()}"
                 )
-            if relay.broken is not None:
+            if relay.filter_error is not None:
                 found.append(
-                    f"closed file descriptor {relay.target} because masking failed ({type(relay.broken).__name__})"
+                    f"closed file descriptor {relay.target} because masking failed "
+                    f"({type(relay.filter_error).__name__})"
                 )
         return found
 
@@ -124,7 +125,7 @@ class Supervisor:
     def relay_in_background(self) -> None:
         """Fork a process that relays output from the program's surviving descendants, however long they run."""
         if self._unfinished_relays:
-            fork_child(self._relay_remaining, bound=False)
+            fork_child(self._relay_remaining, dies_with_parent=False)
 
     def _relay_remaining(self) -> NoReturn:
         from threading import Thread
@@ -180,22 +181,26 @@ class Supervisor:
                     self._session.note_end(status)
                 return status
             if self._reload_policy is not None and self._reload_policy.is_due():
-                self._renew(self._reload_policy)
+                self._reload(self._reload_policy)
             if self._kill_at is not None and time.monotonic() >= self._kill_at:
                 self._send(signal.SIGKILL)
             number, sender = _wait_for_signal(signals)
             if number != signal.SIGCHLD and not self._is_echo(sender):
-                if number in _ENDING:
-                    self.replaced, self._kill_at, self._is_ending = False, None, True  # it is its user who ends it
+                if number in _TERMINATING_SIGNALS:
+                    self.should_restart, self._kill_at, self._is_ending = (
+                        False,
+                        None,
+                        True,
+                    )  # it is its user who ends it
                 self._forward_signal(number, sender, probe)
 
     def _is_echo(self, sender: int) -> bool:
         """Whether a signal is the program's reaction to a restart, as with ``trap 'kill 0' EXIT``."""
-        return self.replaced and self._tree is not None and self._tree.includes(sender)
+        return self.should_restart and self._tree is not None and self._tree.includes(sender)
 
-    def _renew(self, policy: ReloadPolicy) -> None:
+    def _reload(self, policy: ReloadPolicy) -> None:
         if policy.restarts:
-            self.replaced, self._kill_at = True, time.monotonic() + _KILL_TIMEOUT
+            self.should_restart, self._kill_at = True, time.monotonic() + _KILL_TIMEOUT
             alarm = threading.Timer(_KILL_TIMEOUT, os.kill, [os.getpid(), signal.SIGCHLD])  # wakes `_wait`
             alarm.daemon = True
             alarm.start()
@@ -212,18 +217,18 @@ class Supervisor:
         if self._tree is None:
             return
         if self._session is not None and self._session.interrupt:
-            self.replaced, self._is_ending = False, True
+            self.should_restart, self._is_ending = False, True
 
         def should_kill_now() -> bool:
-            if pending := signal.sigpending() & _ENDING & {*signals}:
+            if pending := signal.sigpending() & _TERMINATING_SIGNALS & {*signals}:
                 number, sender = _wait_for_signal(pending)
                 if not self._is_echo(sender):
-                    self.replaced = False
+                    self.should_restart = False
                     return number == signal.SIGINT
             return False
 
-        if self.replaced or self._is_ending:
-            self._tree.end_rest(self._kill_at or time.monotonic() + _KILL_TIMEOUT, should_kill_now)
+        if self.should_restart or self._is_ending:
+            self._tree.terminate_survivors(self._kill_at or time.monotonic() + _KILL_TIMEOUT, should_kill_now)
 
     def _poll_status(self) -> int | None:
         """The program's status, as waitpid(2) has it, if it has ended."""
@@ -247,7 +252,7 @@ class Supervisor:
         with suppress(ChildProcessError):
             while True:
                 ended = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-                if ended is None or ended.si_pid == self._watched or is_started(ended.si_pid):
+                if ended is None or ended.si_pid == self._watched or is_tracked_child(ended.si_pid):
                     return
                 os.waitpid(ended.si_pid, 0)
 
@@ -265,7 +270,7 @@ class Supervisor:
             if number == signal.SIGWINCH and any(stream.terminal for stream in self._streams):
                 is_delivered = False  # it may have looked before the new size was there
         if self._tree is not None and (
-            number in (signal.SIGINT, signal.SIGTERM) or (is_delivered and number in _ENDING)
+            number in (signal.SIGINT, signal.SIGTERM) or (is_delivered and number in _TERMINATING_SIGNALS)
         ):
             self._tree.signal_group(number, is_sent=is_delivered)
         if not is_delivered:
@@ -273,10 +278,10 @@ class Supervisor:
 
     def _resize(self) -> None:
         if self._session is not None:
-            copy_size(0, self._session.supervisor_end)
+            copy_window_size(0, self._session.supervisor_end)
         for stream in self._streams:
             if stream.terminal:
-                copy_size(stream.target, stream.supervisor_end)
+                copy_window_size(stream.target, stream.supervisor_end)
 
     def _send(self, number: int) -> None:
         with suppress(ProcessLookupError, PermissionError):
@@ -288,13 +293,13 @@ class Supervisor:
             os.kill(os.getpid(), signal.SIGSTOP)
             self._send(signal.SIGCONT)
             return
-        self._session.leave()
+        self._session.leave_raw_mode()
         handler = signal.signal(signal.SIGTSTP, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGTSTP})
         os.kill(0, signal.SIGTSTP)  # the whole job, as the terminal would; here we stop
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTSTP})
         signal.signal(signal.SIGTSTP, handler)
-        self._session.enter()
+        self._session.enter_raw_mode()
         with suppress(ProcessLookupError):
             os.kill(self._watched, signal.SIGCONT)
 

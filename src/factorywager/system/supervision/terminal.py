@@ -27,7 +27,7 @@ from typing import Any, Final, NoReturn
 from ..files.descriptor import make_poller, redirect_to_null
 from ..launch import Program
 from .child import ExecStatusPipe, exit_like_child, fork_child
-from .streams import copy_size, is_foreground
+from .streams import copy_window_size, is_foreground
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
@@ -49,7 +49,7 @@ class TerminalSession:
         self._modes: list[Any] = termios.tcgetattr(_INPUT)
         self._is_raw = False
         termios.tcsetattr(self._program_end, termios.TCSANOW, self._modes)
-        copy_size(_INPUT, self.supervisor_end)
+        copy_window_size(_INPUT, self.supervisor_end)
         self._ended, self._ending = os.pipe()
         self._typing: threading.Thread | None = None
         self._child = 0
@@ -76,7 +76,7 @@ class TerminalSession:
         def lead() -> NoReturn:
             os.setsid()
             fcntl.ioctl(self._program_end, termios.TIOCSCTTY, 0)
-            child = fork_child(lambda: self._become(exec_status, program, redirections, mask))
+            child = fork_child(lambda: self._exec_in_foreground(exec_status, program, redirections, mask))
             with suppress(OSError):
                 os.setpgid(child, child)  # parent and child both do this, whichever runs first
             exec_status.release()
@@ -90,12 +90,12 @@ class TerminalSession:
         exec_status.wait(program)
         (self._child,) = _PID.unpack(message)
         os.close(self._program_end)
-        self.enter()
-        self._typing = threading.Thread(target=self._type, name="factorywager-typing", daemon=True)
+        self.enter_raw_mode()
+        self._typing = threading.Thread(target=self._forward_input, name="factorywager-typing", daemon=True)
         self._typing.start()
         return leader, self._child
 
-    def _become(
+    def _exec_in_foreground(
         self, exec_status: ExecStatusPipe, program: Program, streams: dict[int, int], mask: Iterable[int]
     ) -> NoReturn:
         os.setpgid(0, 0)
@@ -116,7 +116,7 @@ class TerminalSession:
 
     # --- our caller's terminal ----------------------------------------------------------------
 
-    def enter(self) -> None:
+    def enter_raw_mode(self) -> None:
         """Take our caller's terminal, if it is ours to take: every key goes to the program's terminal."""
         if is_foreground(_INPUT):
             if not self._is_raw:
@@ -125,9 +125,9 @@ class TerminalSession:
             with suppress(termios.error):
                 tty.setraw(_INPUT, termios.TCSADRAIN)
                 self._is_raw = True
-            copy_size(_INPUT, self.supervisor_end)
+            copy_window_size(_INPUT, self.supervisor_end)
 
-    def leave(self) -> None:
+    def leave_raw_mode(self) -> None:
         """Give our caller's terminal back as it was."""
         if self._is_raw:
             self._is_raw = False
@@ -154,9 +154,9 @@ class TerminalSession:
         os.write(self._ending, b".")
         if self._typing is not None:
             self._typing.join()
-        self.leave()
+        self.leave_raw_mode()
 
-    def _type(self) -> None:
+    def _forward_input(self) -> None:
         poll = make_poller([self._ended, _INPUT])
         while True:
             if self._ended in poll(None):
@@ -166,7 +166,7 @@ class TerminalSession:
                 make_poller([self._ended])(_RETRY)
                 continue
             if not self._is_raw:
-                self.enter()
+                self.enter_raw_mode()
             try:
                 typed = os.read(_INPUT, 1 << 12)
                 if not typed:

@@ -38,7 +38,7 @@ class WindowsFolder:
 
     def __init__(self) -> None:
         from ..detached import start_tied_to_parent
-        from ..files.descriptor import PLAIN
+        from ..files.descriptor import DEFAULT_FILE_ERRORS
         from ..files.windows_private import create_private_file, create_private_folder
         from ..processes import IMPORT_PATH, Command, python_argv
 
@@ -58,7 +58,7 @@ class WindowsFolder:
             create_private_folder(self._path)
         except OSError as error:
             self.close()
-            raise PLAIN.translate(error, base, "write to") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, base, "write to") from None
 
     def put(self, name: str, value: bytes, mode: int) -> str:
         """Make a file, or renew it; returns its path.  Windows has no modes.
@@ -67,7 +67,7 @@ class WindowsFolder:
             ArgumentValueError: Windows does not allow this name.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        from ..files.descriptor import PLAIN
+        from ..files.descriptor import DEFAULT_FILE_ERRORS
         from ..files.private import write_all
         from ..files.windows import replace
         from ..files.windows_private import create_private_file
@@ -87,7 +87,7 @@ class WindowsFolder:
                 os.close(descriptor)
             replace(draft, path)
         except OSError as error:
-            raise PLAIN.translate(error, path, "write to") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, path, "write to") from None
         return path
 
     def close(self) -> None:

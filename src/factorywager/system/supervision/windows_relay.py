@@ -12,7 +12,7 @@ import time
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from .relay import PAUSE
+from .relay import IDLE_SECONDS
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -103,7 +103,7 @@ class WindowsRelay:
             while time.monotonic() < self._give_up:
                 overlapped, _ = _winapi.ReadFile(self._source, _SIZE, overlapped=True)
                 try:
-                    if not _is_done(overlapped, PAUSE):
+                    if not _is_done(overlapped, IDLE_SECONDS):
                         yield b""
                     while not _is_done(overlapped, _POLL) and time.monotonic() < self._give_up:
                         pass

@@ -40,7 +40,7 @@ class WindowsSupervisor:
         show: writes filtered text to a console; without it, a console gets the bytes.
 
     Attributes:
-        replaced: whether the program was stopped so that it can be restarted.
+        should_restart: whether the program was stopped so that it can be restarted.
     """
 
     def __init__(
@@ -56,7 +56,7 @@ class WindowsSupervisor:
         self._show = show
         self._relays: list[WindowsRelay] = []
         self._is_interrupted = False
-        self.replaced = False
+        self.should_restart = False
 
     def run(self) -> int:
         """Run it; returns its exit status, all 32 bits of it, as `os._exit` takes them.
@@ -84,7 +84,7 @@ class WindowsSupervisor:
             relay.stop()
         for relay in self._relays:
             relay.wait()
-        self.replaced &= not self._is_interrupted
+        self.should_restart &= not self._is_interrupted
         return status - (1 << 32) if status >= 1 << 31 else status
 
     @property
@@ -125,7 +125,7 @@ class WindowsSupervisor:
             self._is_interrupted = False  # it has survived any Ctrl-C so far
             if (status := wait_for_exit(process, _POLL)) is not None:
                 return status
-        self.replaced = True
+        self.should_restart = True
         job.terminate()
         process.kill()  # in case Windows did not admit it to the job
         job.wait_until_empty(_EXIT_TIMEOUT)

@@ -77,16 +77,16 @@ class InputBuffer:
             return self._edit(byte)
         return False
 
-    def finish(self, more: bool) -> LockedBuffer:
+    def finish(self, has_extra_lines: bool) -> LockedBuffer:
         """The answer, without a newline at its end, as a value that is piped in.
 
         Args:
-            more: whether more lines came with it, on a terminal that does not mark where pasted text ends.
+            has_extra_lines: whether more lines came with it, on a terminal that does not mark where pasted text ends.
 
         Raises:
             ArgumentValueError: where it ends is not known, or it begins a PEM block and does not end it.
         """
-        if more:
+        if has_extra_lines:
             raise ArgumentValueError("received several lines at once; the input was discarded", hint=_PIPE_HINT)
         if self._in_pem():
             raise ArgumentValueError("the PEM block has no END line; the input was discarded", hint=_PIPE_HINT)

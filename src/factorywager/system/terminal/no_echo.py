@@ -40,17 +40,17 @@ class NoEcho:
 
     Args:
         descriptor: the controlling terminal.
-        began: called whenever echo has been turned off; shows the prompt.
-        ended: called whenever the terminal is about to be restored.
+        on_echo_off: called whenever echo has been turned off; shows the prompt.
+        on_restore: called whenever the terminal is about to be restored.
 
     Attributes:
         resumed: whether the program was stopped and continued, so that earlier input must be discarded.
     """
 
-    def __init__(self, descriptor: int, began: Callable[[], None], ended: Callable[[], None]) -> None:
+    def __init__(self, descriptor: int, on_echo_off: Callable[[], None], on_restore: Callable[[], None]) -> None:
         self._descriptor = descriptor
-        self._began = began
-        self._ended = ended
+        self._began = on_echo_off
+        self._ended = on_restore
         self._saved_attributes: list[Any] = []
         self._handlers: dict[int, Any] = {}
         self._silent = False

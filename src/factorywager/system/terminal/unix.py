@@ -66,8 +66,8 @@ class Terminal:
         use_bracketed_paste = os.environ.get("TERM", "dumb") != "dumb"
         with NoEcho(
             self._descriptor,
-            began=lambda: self.write(f"{_BRACKETED_PASTE_ON if use_bracketed_paste else ''}{question}"),
-            ended=lambda: self.write(
+            on_echo_off=lambda: self.write(f"{_BRACKETED_PASTE_ON if use_bracketed_paste else ''}{question}"),
+            on_restore=lambda: self.write(
                 f"{_BRACKETED_PASTE_OFF}\n" if use_bracketed_paste else "\n"
             ),  # the one that was typed was not shown
         ) as no_echo:
@@ -132,7 +132,7 @@ class Terminal:
                     # Read to its end, or else the shell would run the rest as commands.
                     while more <= MAX_INPUT_SIZE and (size := self._read(chunk, Deadline(_PASTE_WINDOW))):
                         more += size
-                return typed.finish(more=not typed.pasted and more > 0)
+                return typed.finish(has_extra_lines=not typed.pasted and more > 0)
         finally:
             chunk.wipe()
 

@@ -54,7 +54,7 @@ class Console:
                 ended = Abandonable(
                     lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
                 ).perform()
-                return typed.finish(more=self._drain() and hidden) if ended else None
+                return typed.finish(has_extra_lines=self._drain() and hidden) if ended else None
         finally:
             self.write("\n")
 
@@ -70,7 +70,7 @@ class Console:
                     self.write("\n")
                     if not ended:
                         break
-                    lines.append(typed.finish(more=False))
+                    lines.append(typed.finish(has_extra_lines=False))
         return lines
 
     def discard_input(self) -> None:

@@ -161,7 +161,7 @@ class DriverConformance:
             run(driver.revoke(new, old, sessions=False))
         with suppress(ConflictError):  # what cannot be installed again is rolled back
             _run_to_end(rotations, journal)
-        assert not any(each.unfinished for each in run(rotations.journals()))
+        assert not any(each.is_unfinished for each in run(rotations.journals()))
         rotations.close()
         assert target.accepts(self._stored(operations))
 
@@ -213,7 +213,7 @@ def _rotations(operations: Operations, make: Make) -> Rotations:
 
 def _run_to_end(rotations: Rotations, journal: Any) -> Any:
     """The rotation at its end, whatever it would wait for."""
-    while journal.unfinished:
+    while journal.is_unfinished:
         journal = run(rotations.resume(journal, waits=False))
     return journal
 

@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError, TooLongError
 from factorywager.stores.abilities import KeepsExpiry, KeepsVersions, Limited, Lists, Watches
-from factorywager.stores.provider import is_native
+from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
 
 from ..caller import FACADES, Caller, callers
@@ -64,7 +64,7 @@ class Fixtures:
 
 def keeps(store: Store, ability: type) -> bool:
     """Whether the store has an ability, or the library in its place: see `history`."""
-    return isinstance(store, ability) or (ability in (KeepsExpiry, KeepsVersions) and is_native(store.name))
+    return isinstance(store, ability) or (ability in (KeepsExpiry, KeepsVersions) and is_system_keyring(store.name))
 
 
 def needs(ability: type) -> Callable[[T], T]:

@@ -9,7 +9,7 @@ import pytest
 
 from factorywager.addons.integrations import registry
 from factorywager.errors import AmbiguousError, ArgumentValueError
-from factorywager.model.credential_request import CredentialRequest, entry_name
+from factorywager.model.credential_request import CredentialRequest, format_credential_name
 from harness.parts import require
 
 from .conftest import Helpers
@@ -55,7 +55,7 @@ def test_ssh_add_ends_without_the_right_passphrase(asking: Helpers, key: str, va
 @pytest.mark.parametrize("user", ["alice", "alice@corp.example"])
 def test_git_is_told_the_user_and_then_the_password(asking: Helpers, user: str) -> None:
     require("git")
-    asking.set(entry_name("git", "https://example.com", user), "made-up\npassword_expiry_utc=4102444800")
+    asking.set(format_credential_name("git", "https://example.com", user), "made-up\npassword_expiry_utc=4102444800")
     whole_path = ("-c", "credential.helper=", "-c", "credential.useHttpPath=true")
     done = _run(asking, "git", *whole_path, "credential", "fill", stdin="url=https://example.com/team/a%20b.git\n")
     assert done.stdout.splitlines()[-2:] == [f"username={user}", "password=made-up"], done.stderr

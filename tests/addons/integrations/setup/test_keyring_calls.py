@@ -15,7 +15,7 @@ from factorywager.addons.integrations.helpers import lookup
 from factorywager.errors import AmbiguousError, CorruptError
 from factorywager.flow import blocking
 from factorywager.model import Ref, Secret
-from factorywager.model.ref import HELPERS
+from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.operations import Operations, tool_credentials
 from factorywager.stores.secret_service import messages
 from factorywager.stores.secret_service.store import SecretServiceStore
@@ -58,12 +58,12 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def put(raw: RawService, name: str, value: bytes = b"made-up") -> str:
-    return raw.create(bun_attributes(HELPERS, name), value)
+    return raw.create(bun_attributes(HELPERS_SERVICE, name), value)
 
 
 def ask(operations: Operations, request: bytes = GIT, tool: str = "git") -> bytes:
     helper = registry.helper(tool)
-    return blocking.run(lookup.respond(operations, HELPERS, helper, helper.question(["get"], request, {}))).data
+    return blocking.run(lookup.respond(operations, HELPERS_SERVICE, helper, helper.question(["get"], request, {}))).data
 
 
 @pytest.mark.parametrize(
@@ -139,7 +139,7 @@ def test_a_change_between_listing_and_reading_is_noticed(
 
     def change_then_rank(*arguments: Any) -> Any:
         if change == "renamed":
-            raw.set_attributes(path, bun_attributes(HELPERS, "git:https://alice@example.org"))
+            raw.set_attributes(path, bun_attributes(HELPERS_SERVICE, "git:https://alice@example.org"))
         else:
             put(raw, ALICE, b"other")
         return rank(*arguments)

@@ -19,8 +19,8 @@ from factorywager.model.credential_request import (
     CredentialRequest,
     FoundCredential,
     ToolReply,
-    entry_name,
-    parse_entry_name,
+    format_credential_name,
+    parse_credential_name,
 )
 from factorywager.model.settings import Settings
 
@@ -42,8 +42,8 @@ def answered(tool: str, value: str, *words: str, user: str = "", data: str = "",
 @pytest.mark.parametrize("user", ["", "alice", "me@example.com", "a/b:c%", "<token>", "schön"])
 @pytest.mark.parametrize("place", ["example.com", "https://example.com:8/a@b/c", "sparse+https://example.com/"])
 def test_an_entrys_name_says_the_place_and_the_user(place: str, user: str) -> None:
-    assert parse_entry_name("git", entry_name("git", place, user)) == (place, user)
-    assert parse_entry_name("docker", entry_name("git", place, user)) is None
+    assert parse_credential_name("git", format_credential_name("git", place, user)) == (place, user)
+    assert parse_credential_name("docker", format_credential_name("git", place, user)) is None
 
 
 @pytest.mark.parametrize("tool", HELPER_TOOLS)

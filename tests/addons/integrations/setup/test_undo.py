@@ -144,7 +144,9 @@ def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -
         place, "docker", before := json.dumps({"auths": {"a.example": {"auth": _AUTH}, "b": {"auth": other}}})
     )
     done_by(place, "docker", "a.example")
-    records = JournalReader.of(Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS)
+    records = JournalReader.from_operations(
+        Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS
+    )
     (journal,) = run(records.journals())
     assert run(read_run(records, journal)).entries == [(SERVICE, "docker:ada@a.example")]
     kept = "".join(

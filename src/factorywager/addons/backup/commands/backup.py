@@ -25,10 +25,10 @@ from ....cli.session import Session
 from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ....formats.age.plugins import PluginRecipient
 from ....model import __version__
-from ....model.home import default_home
+from ....model.home import default_vault_directory
 from ....model.plurals import format_count
 from ....stores.provider import is_user_store
-from ....system.files.private import make_directory
+from ....system.files.private import make_private_directory
 from ....system.timers import AUTO, KINDS, ScheduledCommand, hash_timer_name
 from .. import local_backups, retention
 from ..collector import BackupCollector
@@ -113,12 +113,13 @@ def run(session: Session, options: Options) -> Result[BackupMade]:
             )
     entries = format_count(collector.entries, "secret")
     notes = [
-        f"{options.tense('backed', 'back').capitalize()} up {entries} from the {session.store} store to {path}.",
+        f"{options.past_or_would('backed', 'back').capitalize()} up {entries} from the {session.store} store to "
+        f"{path}.",
         *(f"Not backed up: {each}." for each in collector.lost),
     ]
     if removed:
         notes.append(f"Removed {format_count(len(removed), 'older backup')}.")
-    if session.store != "vault" and os.path.exists(f"{default_home()}{os.sep}vault.header"):
+    if session.store != "vault" and os.path.exists(f"{default_vault_directory()}{os.sep}vault.header"):
         notes.append("You also have a vault; run `fw store backup FILE --store vault` to back it up.")
     failure = None
     if collector.lost:
@@ -146,7 +147,7 @@ def _prepare_destination(session: Session, options: Options) -> tuple[str, bool]
     path = os.path.join(options.file, local_backups.new_name(session.store)) if is_folder else options.file
     check_backup_path(os.path.dirname(path) if is_new_folder else path, overwrite=options.force and not is_folder)
     if is_new_folder and not options.dry_run:
-        make_directory(os.path.dirname(path))
+        make_private_directory(os.path.dirname(path))
     return path, is_folder
 
 
@@ -199,7 +200,7 @@ def _choose_recipients(session: Session, options: Options) -> tuple[list[Recipie
         return [], []
     if wants_sheet:
         key, sheets = new_sheets(*(options.split or (1, 1)))
-        session.output.stream(adapt_program_name(format_sheets(key, sheets)))
+        session.output.write_live_line(adapt_program_name(format_sheets(key, sheets)))
         what, it = ("the recovery sheets", "them") if len(sheets) > 1 else ("the recovery sheet", "it")
         session.output.note(
             f"Print {what} and keep {it} away from this computer. To use {it} for later backups, pass --to {key.public}"

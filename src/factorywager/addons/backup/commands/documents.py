@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import DryRun, Schema, Timestamp
 
 
 class BackupMade(TypedDict):
@@ -37,7 +37,7 @@ class BackupRestored(TypedDict):
 
     store: str
     file: str
-    made: Moment
+    made: Timestamp
     entries: list[EntryMerged]
     runs: Annotated[
         dict[str, int], Schema(description="number of restored rotations, migrations and other runs, by kind")

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....cli.session import Session
-    from ....formats.age.keys import DeviceIdentity, Identity, Stanza
+    from ....formats.age.keys import Identity, PluginUnwrapper, Stanza
     from ....model import Secret
 
 _KEY_FILE: Final = FileKind("a key file", 1 << 18)
@@ -39,7 +39,7 @@ def read_new_passphrase(session: Session) -> Passphrase:
 
 def load_identities(
     session: Session, path: str, key: str | None, stanzas: Sequence[Stanza]
-) -> Sequence[Identity | DeviceIdentity]:
+) -> Sequence[Identity | PluginUnwrapper]:
     """The identities that may open a backup.
 
     Args:
@@ -55,7 +55,7 @@ def load_identities(
     if "scrypt" in kinds:
         phrase = _read_piped_secret(session) or session.prompts.secret(f"Passphrase for {path}")
         return [*map(Passphrase, reveal_unicode_variants(phrase))]
-    if "X25519" in kinds and session.at_terminal:
+    if "X25519" in kinds and session.can_prompt_at_terminal:
         return [prompt_for_sheets(session)]
     what = "a recovery sheet or an age key" if "X25519" in kinds else "an SSH key"
     if not kinds & {"X25519", "ssh-ed25519", "ssh-rsa"}:
@@ -63,7 +63,7 @@ def load_identities(
     raise ArgumentValueError(f"{path} is encrypted to {what}", hint=_KEY_FILE_HINT)
 
 
-def _read_key_file(session: Session, path: str) -> Sequence[Identity | DeviceIdentity]:
+def _read_key_file(session: Session, path: str) -> Sequence[Identity | PluginUnwrapper]:
     if not os.path.lexists(path) and (has_private_key(path) or is_public_key(path) or has_sheet(path)):
         raise ArgumentValueError("--key expects a file name, not the key itself", hint=_KEY_FILE_HINT)
     raw, where = read_user_file(path, _KEY_FILE, Deadline(session.options.timeout)).raw, describe_path(path)

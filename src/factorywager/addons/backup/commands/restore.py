@@ -30,7 +30,7 @@ from ..restorer import BackupRestorer
 from .keys import load_identities
 
 if TYPE_CHECKING:
-    from ....cli.documents import Restored
+    from ....cli.documents import RestoreResult
     from .documents import BackupRestored, EntryMerged
 
 _MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen
@@ -65,7 +65,7 @@ class Options(DryRunOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[Restored | BackupRestored]:
+def run(session: Session, options: Options) -> Result[RestoreResult | BackupRestored]:
     if options.version is not None:
         replacement = "fw secret restore NAME VERSION --store vault"
         session.output.warning(f"`fw vault restore NAME VERSION` is deprecated; use `{replacement}`")
@@ -109,7 +109,8 @@ def run(session: Session, options: Options) -> Result[Restored | BackupRestored]
     total = format_count(len(entries), "secret")
     return Result(
         lambda: document,
-        answer=f"{options.tense('restored', 'restore').capitalize()} {changed} of {total} to the {session.store} "
+        summary=f"{options.past_or_would('restored', 'restore').capitalize()} {changed} of {total} "
+        f"to the {session.store} "
         f"store (backup from {format_local(created_at)}).",
         table=Table(("STATUS", "SECRET", "DETAIL"), rows) if rows else None,
         note=notes,

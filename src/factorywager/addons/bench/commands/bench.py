@@ -17,7 +17,7 @@ from ....cli.session import Session
 from ....cli.terminal.interrupts import guarantee_cleanup
 from ....errors import ArgumentValueError, StoreError
 from ....model import __version__
-from ....system.files.descriptor import PLAIN
+from ....system.files.descriptor import DEFAULT_FILE_ERRORS
 from ....system.files.private import check_writable
 
 if TYPE_CHECKING:
@@ -102,4 +102,4 @@ def _write_chart(path: str, svg: str) -> None:
     try:
         Path(path).write_text(svg, encoding="utf-8")
     except OSError as error:
-        raise PLAIN.translate(error, path, "write to") from None
+        raise DEFAULT_FILE_ERRORS.translate(error, path, "write to") from None

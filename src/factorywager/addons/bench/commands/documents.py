@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import Moment, Schema
+from ....cli.schemas import Schema, Timestamp
 
 
 class Machine(TypedDict):
@@ -51,7 +51,7 @@ class Goal(TypedDict):
 
 class Benchmark(TypedDict):
     version: str
-    date: Moment
+    date: Timestamp
     machine: Machine
     store: str
     rounds: int

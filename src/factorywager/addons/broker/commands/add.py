@@ -80,7 +80,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
     project = current.project(session)
     check_declared(project.manifest, [options.name])
     declaration = project.manifest.declarations[options.name]
-    if not declaration.reaches("broker"):
+    if not declaration.allows_delivery("broker"):
         raise ArgumentValueError(
             f"{options.name} cannot be used through the broker because it has deliver = {declaration.delivery!r}",
             hint=f'to allow it in requests, set `deliver = "broker"` for {options.name} in factorywager.toml',
@@ -116,7 +116,7 @@ def _apply_change(
         change.change.write(dry_run=True)
         notes = [*change.difference, "Would add the rule."]
         return _build_result(options, rule, path, Trust().is_allowed(project), notes, added=False)
-    if not session.at_terminal:
+    if not session.can_prompt_at_terminal:
         raise InteractionNotAllowedError(
             "adding a rule requires your confirmation, but there is no terminal",
             hint=f"run this in a terminal: fw agent rule add {change.name or '--host'} {quote_argument(rule)}",
@@ -148,20 +148,22 @@ def _build_result(
 
 def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
     """The rule that fits the value, or the API of the issuer in the type or name; else the user is asked."""
-    from ....detection.tokens import APIS
+    from ....detection.tokens import ISSUER_API_PATTERNS
     from ....project.kinds.registry import parse_type
 
     kind, options = parse_type(declaration.type)
     issuer = options.get("issuer") if kind.name == "token" else None
     words = declaration.variable.lower().split("_")
-    api = next((APIS[word] for word in ([issuer] if issuer else words) if word in APIS), None)
+    api = next(
+        (ISSUER_API_PATTERNS[word] for word in ([issuer] if issuer else words) if word in ISSUER_API_PATTERNS), None
+    )
     # Reading a value can prompt or start a lease, so only where the name is not enough.
     needs_value = api is None or not {"url", "uri", "webhook", "hook", "sid"}.isdisjoint(words)
     if needs_value and (rule := _suggest_for_value(session, declaration.variable)):
         return rule
     if api is not None:
         return parse_request_rule(api)
-    if not session.at_terminal:
+    if not session.can_prompt_at_terminal:
         raise ArgumentValueError(
             f"cannot tell which API {declaration.variable} is for",
             hint=f"specify the host, for example: fw agent rule add {declaration.variable} api.example.com",

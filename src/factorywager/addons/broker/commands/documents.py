@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import DryRun, Schema, Timestamp
 
 
 class RuleAdded(TypedDict):
@@ -35,7 +35,7 @@ class RuleShown(TypedDict):
     ]
     used: Annotated[int, Schema(description="number of requests that were sent with the secret")]
     refused: int
-    last: Annotated[Moment | None, Schema(description="time of the most recent request")]
+    last: Annotated[Timestamp | None, Schema(description="time of the most recent request")]
 
 
 class HostShown(TypedDict):
@@ -44,7 +44,7 @@ class HostShown(TypedDict):
     host: Annotated[str, Schema(description="`*` replaces a part of a blocked name that may be a secret")]
     listed: Annotated[bool, Schema(description="true for an entry of `hosts`, false for a blocked host")]
     blocked: Annotated[int, Schema(description="number of connections that were blocked")]
-    last: Annotated[Moment | None, Schema(description="time of the most recent blocked connection")]
+    last: Annotated[Timestamp | None, Schema(description="time of the most recent blocked connection")]
     command: Annotated[str | None, Schema(description="command that allows a blocked host")]
 
 

@@ -34,7 +34,9 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[RulesListed]:
     project = current.project(session)
-    rules = {name: each.requests for name, each in project.manifest.declarations.items() if each.reaches("broker")}
+    rules = {
+        name: each.requests for name, each in project.manifest.declarations.items() if each.allows_delivery("broker")
+    }
     uses = RuleUsageLog(project.root).read_all()
     found = _count_rule_uses(rules, [use for use in uses if use.outcome in ("used", "refused")])
     hosts = _list_hosts(

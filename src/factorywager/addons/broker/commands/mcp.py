@@ -40,10 +40,10 @@ def run(session: Session, options: Options) -> Result[None]:
         raise UnavailableError("the MCP server requires the `agents` extra", hint=format_extra_hint("agents"))
     if options.directory is not None:
         os.chdir(resolve_start_directory(options.directory))
-    if session.at_terminal:
+    if session.can_prompt_at_terminal:
         keys = "Ctrl-Z and Enter" if os.name == "nt" else "Ctrl-D"
         session.output.note(f"Waiting for MCP messages on standard input; press {keys} to exit.")
-    agent = {} if session.at_terminal else read_agent_environment(session.parent_pid)
+    agent = {} if session.can_prompt_at_terminal else read_agent_environment(session.parent_pid)
     restore_variables(agent)
     server = build_server(
         session.output, options, _write_message, debug=session.settings.debug, is_restored=bool(agent)

@@ -59,26 +59,26 @@ class PostgreSQLSession(ServerSession):
         if policy.mode != TlsMode.DISABLE:
             self._stream.send(messages.SSL_REQUEST)
             if self._stream.read(1) == b"S":
-                self._stream.encrypt(policy)
+                self._stream.start_tls(policy)
             else:
-                policy.check_unencrypted(self._stream.place)
+                policy.check_unencrypted(self._stream.address)
         self._stream.send(messages.startup(login.user or "", database))
         self._log_in(login, policy)
         self._is_known = True
         self._until_ready()
 
     def _log_in(self, login: Login, policy: TlsPolicy) -> None:
-        proof = PasswordProof(login, self._stream.place, policy, self._stream.tls)
+        proof = PasswordProof(login, self._stream.address, policy, self._stream.tls)
         rejection_codes = {messages.INVALID_PASSWORD}
         while True:
             kind, body = self._message(rejection_codes)
             rejection_codes.add(messages.POOLER_ERROR)  # from now on, the server answers to the password
             if kind != messages.AUTHENTICATION:
-                raise PlatformError(f"{self._stream.place} does not appear to be a PostgreSQL server")
+                raise PlatformError(f"{self._stream.address} does not appear to be a PostgreSQL server")
             answer = proof.answer(body)
             if answer is None:
                 if not proof.is_given:  # pg_hba.conf contains `trust`
-                    raise PlatformError(f"{self._stream.place} allows {login.user} to log in without a password")
+                    raise PlatformError(f"{self._stream.address} allows {login.user} to log in without a password")
                 return
             if answer:
                 self._stream.send(answer)
@@ -106,12 +106,12 @@ class PostgreSQLSession(ServerSession):
     def _message(self, rejection_codes: Collection[str] = (messages.INVALID_PASSWORD,)) -> tuple[bytes, bytes]:
         kind, size = unpack("!cI", self._stream.read(5))
         if not 4 <= size <= _MAX_MESSAGE:
-            raise UnavailableError.for_now(f"{self._stream.place} does not appear to be a PostgreSQL server")
+            raise UnavailableError.for_now(f"{self._stream.address} does not appear to be a PostgreSQL server")
         body = self._stream.read(size - 4)
         if kind != messages.ERROR:
             return kind, body
         fields = messages.parse_error_fields(body)
-        message, code = f"{self._stream.place}: {fields.get('M', 'no reason')}", fields.get("C", "")
+        message, code = f"{self._stream.address}: {fields.get('M', 'no reason')}", fields.get("C", "")
         if code in rejection_codes:
             raise AuthenticationError(message, native=code)
         if code[:2] in _TRANSIENT_CLASSES:

@@ -64,15 +64,17 @@ _SCENES: Final = (
 def run(session: Session, options: Options) -> Result[Demonstrated]:
     sandbox = ExampleProject(session)
     output = session.output
-    output.stream(colorize(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD))
+    output.write_live_line(
+        colorize(f"FactoryWager {__version__} demo with an example project (store: {sandbox.store})", BOLD)
+    )
     scenes: list[SceneShown] = []
 
     def play() -> None:
         for scene in _SCENES:
-            output.stream(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
+            output.write_live_line(f"\n{scene.title}:\n{_INDENT}$ {colorize(adapt_program_name(scene.command), CYAN)}")
             lines = [] if options.dry_run else sandbox.run(scene.command)
             for line in lines:
-                output.stream("\n".join(_wrap_line(line)))
+                output.write_live_line("\n".join(_wrap_line(line)))
             scenes.append({"title": scene.title, "command": scene.command, "call": scene.call, "said": lines})
 
     if options.dry_run:

@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Final
 from ....errors import CorruptError, DeadlineError, FallbackWarning, PlatformError, StoreError
 from ....flow import Deadline
 from ....model import Ref, Secret
-from ....model.ref import DEMO, VAULT, make_temporary_service
+from ....model.ref import DEMO_SERVICE, VAULT_KEYS_SERVICE, make_temporary_service
 from ....model.reference import Reference
 from ....model.settings import HISTORY, HOME, INTERACTIVE, PREFIX, SERVICE, STORE, Settings
 from ....stores.vault.store import VaultStore
 from ....stores.vault.wire import Mode, decode_header
 from ....system.child import ChildProcess
-from ....system.files.descriptor import PLAIN
+from ....system.files.descriptor import DEFAULT_FILE_ERRORS
 from ....system.processes import Command
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ class ExampleProject:
 
     def __init__(self, session: Session) -> None:
         session.settings = session.settings.under(history="0")  # or what is deleted would be kept
-        self.service = make_temporary_service(DEMO)
+        self.service = make_temporary_service(DEMO_SERVICE)
         self._session = session
         self._operations = session.operations.internally("demonstration")
         self._refs = [Ref(self.service, name) for name in ENTRIES]
@@ -95,7 +95,7 @@ class ExampleProject:
             for name, text in _FILES.items():
                 (self._project / name).write_text(text, "utf-8")
         except OSError as error:
-            raise PLAIN.translate(error, str(self._folder), "write to") from None
+            raise DEFAULT_FILE_ERRORS.translate(error, str(self._folder), "write to") from None
         if self._has_vault:
             vault = VaultStore(self._home, settings=Settings({}))
             self._session.run(vault.admin.init(Mode.KEY_FILE, self._operations.terms()))
@@ -178,4 +178,4 @@ class ExampleProject:
         """The entries that open the records of the migration, also those of a command that was killed."""
         for path in self._home.rglob("*.header"):
             with suppress(CorruptError):  # it was being written, and its key is stored after that
-                yield Ref(VAULT, decode_header(path.read_bytes()).entry)
+                yield Ref(VAULT_KEYS_SERVICE, decode_header(path.read_bytes()).key_entry_name)

@@ -21,7 +21,7 @@ from ....migration.importing.finding import is_home
 from ....model.home import shorten_path
 from ....model.ref import Ref
 from ....model.shell import chain_commands, quote_argument
-from ....project.location import USUAL_DOTENV
+from ....project.location import COMMON_DOTENV_NAMES
 from ....system.files.modes import ignores_modes
 from .dry_runs import FixPlanner, FixPreview, slugify_path
 from .findings import Exposure, ExposureFix
@@ -128,7 +128,7 @@ class _Adviser:
         if preview.clashing:
             return self._split_project(exposure, folder, preview.clashing)
         files = [os.path.relpath(file, folder) for file in exposure.files]
-        file_arguments = [] if set(files) <= set(USUAL_DOTENV) else map(quote_path, files)
+        file_arguments = [] if set(files) <= set(COMMON_DOTENV_NAMES) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
         command = " ".join(["fw import", *file_arguments]) + self._format_options(preview)
         in_folder = partial(chain_commands, directory=quote_path(target))

@@ -9,7 +9,7 @@ from typing import Final
 
 from ....errors import FactoryWagerError
 from ....flow import Deadline
-from ....system.git import git
+from ....system.git import git_command
 from ....system.processes import RunProcess
 
 _GIT_TIMEOUT: Final = 3.0
@@ -54,7 +54,7 @@ class GitClone:
 
     def _run_git(self, *arguments: str) -> bytes:
         try:
-            command = git(*arguments, repository=os.path.join(self._top, ".git"))
+            command = git_command(*arguments, repository=os.path.join(self._top, ".git"))
             finished = RunProcess(command, Deadline(_GIT_TIMEOUT), max_output=_MAX_OUTPUT_BYTES).perform()
         except FactoryWagerError:
             return b""

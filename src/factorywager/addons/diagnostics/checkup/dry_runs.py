@@ -17,14 +17,14 @@ from ....migration.importing.gathering import gather_input
 from ....migration.importing.planning import FolderPlan, ImportContext
 from ....migration.importing.targets import ServiceDefaults
 from ....migration.mcp.configs import parse_config
-from ....migration.mcp.names import name_service
+from ....migration.mcp.names import choose_mcp_service
 from ....migration.mcp.planning import plan_mcp_import
 from ....migration.mcp.tokens import find_tokens
 from ....migration.mcp.wrapping import McpLauncher
 from ....migration.migrations import MigrationJob
 from ....migration.selection import MigrationSelection, select_values
 from ....model.home import shorten_path
-from ....model.ref import HELPERS, Ref
+from ....model.ref import HELPERS_SERVICE, Ref
 from ....model.reference import Reference
 from ....model.settings import DEFAULT_SERVICE
 from ....model.standard_names import NAME_OF_VARIABLE
@@ -90,7 +90,7 @@ class FixPlanner:
             try:
                 batch = yield from plan_batch(context, gathered.root, gathered.folders, DEFAULT_SERVICE)
             except ConflictError:
-                if any(target.file for target, _ in gathered.folders):  # it depends on what is stored
+                if any(target.manifest_file for target, _ in gathered.folders):  # it depends on what is stored
                     return FixPreview(True)
                 raise
         paths = {path for plan in batch.plans for path in self._find_clashing(plan)}
@@ -98,13 +98,15 @@ class FixPlanner:
             return FixPreview(False, clashing=clashing)
         options: tuple[str, ...] = ()
         entries = _list_entries(batch.jobs)
-        if batch.root.file is not None and not self._claim_entries(entries):
+        if batch.root.manifest_file is not None and not self._claim_entries(entries):
             return FixPreview(False, ("Another checkout of this project has different values.",))
         # `import` keeps local folders apart, but clones of one remote share a service.
-        if batch.root.file is None and not batch.root.service.startswith("local."):
+        if batch.root.manifest_file is None and not batch.root.service.startswith("local."):
             options = self._choose_service(entries, batch.root.service, folder)
         moves = any(move.is_new and move.found.key in exposure.names for plan in batch.plans for move in plan.moves)
-        left = [each for plan in batch.plans for each in plan.left if each.name in exposure.names and each.reason]
+        left = [
+            each for plan in batch.plans for each in plan.skipped if each.name in exposure.names and each.secret_reason
+        ]
         notes = dict.fromkeys(f"`fw import` leaves {each.name}: {each.skip_reason}." for each in left)
         names = {Ref(job.service, each.name): each.found.key for job in batch.jobs for each in job.chosen}
         protected = () if options else tuple(name for ref, name in names.items() if ref in self._protected)
@@ -115,9 +117,9 @@ class FixPlanner:
         raw = yield from value_files.read_raw(path, deadline)
         config = parse_config(raw, path)
         tokens = find_tokens(config, only_servers=True)
-        plan = plan_mcp_import(config, raw, tokens, name_service(config.project), McpLauncher("fw"), "", set())
+        plan = plan_mcp_import(config, raw, tokens, choose_mcp_service(config.project), McpLauncher("fw"), "", set())
         options = self._choose_service(_list_entries([plan.job] if plan.job else []), plan.service, path)
-        others = {token.server for token in plan.left} - {"", *(token.server for token in plan.moved)}
+        others = {token.server for token in plan.skipped} - {"", *(token.server for token in plan.moved)}
         return FixPreview(bool(plan.moved), options=(*options, *_exclude_names(others)))
 
     def plan_migration(self, exposure: Exposure, form: str, deadline: Deadline) -> Flow[FixPreview]:
@@ -126,7 +128,7 @@ class FixPlanner:
         for file in exposure.files:
             source = yield from value_files.read_value_file(file, form, deadline)
             chosen = select_values([source], MigrationSelection(secrets=True), DEFAULT_SERVICE)
-            moved.update(each.found.key for each in chosen if each.found.places)
+            moved.update(each.found.key for each in chosen if each.found.slots)
         left = [name for name in exposure.names if name not in moved]
         notes = (f"`fw secret migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
         settings = moved.intersection(NAME_OF_VARIABLE).difference(exposure.names)  # such as DATABASE_HOST
@@ -153,7 +155,7 @@ class FixPlanner:
             return FixPreview(False, tuple(notes))
         if tool == "pip" and (yield from _is_pip_outdated(environment, deadline)):
             raise PlatformError("pip before 23.1 cannot use the store", hint="update pip, then run `fw integrate pip`")
-        entries = {Ref(HELPERS, name): value for name, value in change.values.items()}
+        entries = {Ref(HELPERS_SERVICE, name): value for name, value in change.values.items()}
         entries |= {Ref(*account): password for account, password in change.passwords.items()}
         if (not exposure.is_in_use and _has_moved_registry(texts)) or not self._claim_entries(entries):
             return FixPreview(False, ("Another file has credentials for the same server.",))
@@ -179,14 +181,18 @@ class FixPlanner:
         """The files whose value would go to the entry of another file, of this import or an earlier one."""
         target = plan.target
         values = {(move.found.key, move.file.mode): move.found.value for move in plan.moves if move.is_new}
-        for each in plan.left:
+        for each in plan.skipped:
             is_different = values.get((each.name, each.file.mode), each.found.value) != each.found.value
             if each.is_wanted and is_different and os.path.basename(each.file.path) != ".env.local":
                 yield each.file.path
-        imported = {os.path.normpath(os.path.join(target.folder, file)) for file in target.table.files}
+        imported = {os.path.normpath(os.path.join(target.folder, file)) for file in target.dotenv_table.files}
         for move in plan.moves:
             is_beside = imported and move.file.path not in imported and not move.file.path.endswith(".local")
-            if is_beside and move.is_new and self._is_stored(Ref(target.name_service(move.file.mode), move.entry)):
+            if (
+                is_beside
+                and move.is_new
+                and self._is_stored(Ref(target.get_profile_service(move.file.mode), move.entry))
+            ):
                 yield move.file.path
 
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ....project.dotenv.file_names import is_copy, is_dotenv_name, is_example
+from ....project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example
 
 
 class CredentialFile(NamedTuple):
@@ -132,7 +132,7 @@ def recognize_file(folder: str, name: str) -> CredentialFile | None:
         return (
             None
             if is_example(name)
-            else CredentialFile(os.path.join(folder, name), "dotenv", "dotenv", not is_copy(name))
+            else CredentialFile(os.path.join(folder, name), "dotenv", "dotenv", not is_backup_copy(name))
         )
     elif name.endswith((".toml", ".json")) and (os.path.basename(folder), name) in _AGENT_FILES:
         tool, form = "mcp", "mcp"

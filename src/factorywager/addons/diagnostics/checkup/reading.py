@@ -252,7 +252,7 @@ def _find_lines(raw: bytes, judged_already: Iterable[FoundValue] = (), *, is_str
     lines = {
         data.count(b"\n", 0, hit.begin) + 1
         for hit in _detect_secrets(data)
-        if hit.revoke or not is_strict or _looks_generated(data[hit.begin : hit.end])
+        if hit.revoke_hint or not is_strict or _looks_generated(data[hit.begin : hit.end])
     }
     return [f"line {line}" for line in sorted(lines - covered)]
 
@@ -291,7 +291,7 @@ def _is_harmless(data: bytes, hit: Hit) -> bool:
     before = _NAME_BEFORE.search(data, start, hit.begin)
     if before is not None and is_public_name(name := before[1].decode()):
         return find_suspicion(name, value) is None
-    return hit.revoke is None and _IDENTIFIER_CONTEXT.search(data, start, hit.end) is not None
+    return hit.revoke_hint is None and _IDENTIFIER_CONTEXT.search(data, start, hit.end) is not None
 
 
 def _build_exposure(source: CredentialFile, kind: ExposureKind, names: Sequence[str]) -> Exposure:

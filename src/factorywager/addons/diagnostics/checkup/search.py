@@ -21,7 +21,7 @@ from ....errors import NotFoundError
 from ....flow.progress import OnProgress, Progress
 from ....model.home import user_home
 from ....project.location import is_within
-from ....system.files.descriptor import IN_CLOUD, describe_skip_reason, is_in_cloud, is_link
+from ....system.files.descriptor import CLOUD_ONLY_REASON, describe_skip_reason, is_in_cloud, is_link
 from ....system.files.reading import read_regular_file
 from ....system.repositories import find_worktree_root
 from .clones import GitClone
@@ -220,7 +220,7 @@ class _Search:
             return
         self._folders.add(real)
         if sys.platform == "darwin" and is_in_cloud(status):  # on Windows, such a folder may have local files
-            yield CheckupGap(folder, IN_CLOUD)
+            yield CheckupGap(folder, CLOUD_ONLY_REASON)
             return
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
@@ -273,7 +273,8 @@ class _Search:
             if is_in_cloud(status) or status.st_size > MAX_FILE_BYTES:
                 if size > SMALL_FILE_BYTES:  # its name suggests credentials
                     yield CheckupGap(
-                        source.path, IN_CLOUD if is_in_cloud(status) else f"larger than {MAX_FILE_BYTES >> 20} MB"
+                        source.path,
+                        CLOUD_ONLY_REASON if is_in_cloud(status) else f"larger than {MAX_FILE_BYTES >> 20} MB",
                     )
                 return
             raw, clone = read_regular_file(real, MAX_FILE_BYTES), scope.clone

@@ -24,7 +24,7 @@ from ....cli.options import CommonOptions, remaining
 from ....cli.output import BOLD, STDOUT, adapt_program_name, colorize
 from ....cli.results import Result
 from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from ....cli.terminal.progress import make_scan_progress
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model.home import shorten_path, user_home
@@ -64,7 +64,7 @@ def run(session: Session, options: Options) -> Result[Checkup]:
         exposures += examine_environment(os.environ)
         session.disable_prompts()
         try:
-            with session.output.showing_warnings(mark=False, fallback=""):
+            with session.output.showing_warnings(mark_seen=False, fallback_notice=""):
                 unprotected, protected = session.run(examine_store(session.operations))
             exposures += unprotected
         except FactoryWagerError as error:
@@ -102,10 +102,10 @@ def run(session: Session, options: Options) -> Result[Checkup]:
             "unchecked": [{"where": gap.where, "why": gap.why} for gap in gaps],
             "not_searched": list(NOT_SEARCHED),
         },
-        answer=_summarize(plaintext, files, is_complete=not gaps),
+        summary=_summarize(plaintext, files, is_complete=not gaps),
         text="\n".join(_format_table(rows)) if rows else None,
         note=notes,
-        status=EXIT_FOUND if plaintext else EXIT_UNSEARCHED if gaps else 0,
+        status=EXIT_FOUND if plaintext else EXIT_SCAN_INCOMPLETE if gaps else 0,
     )
 
 

@@ -47,7 +47,7 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[Examination]:
-    with session.output.showing_warnings(mark=False, fallback=""):  # the report says why the vault is used
+    with session.output.showing_warnings(mark_seen=False, fallback_notice=""):  # the report says why the vault is used
         report = session.run(doctor.examine(session.operations, session.settings, session.providers))
     with suppress(FactoryWagerError):  # the report says why a store cannot be listed
         for used, other, command in list_duplicate_spellings(session) if report.failure is None else ():
@@ -79,7 +79,7 @@ def run(session: Session, options: Options) -> Result[Examination]:
                 for title, findings in report.sections.items()
             },
         },
-        answer=f"The {describe_store(session.store).removeprefix('the ')} {_describe_state(report)}.",
+        summary=f"The {describe_store(session.store).removeprefix('the ')} {_describe_state(report)}.",
         text="\n".join(lines) if lines else None,
         note=() if lines else "No problems found. Run `fw doctor --all` to see every check.",
         status=status,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import Moment, Schema
+from ....cli.schemas import Schema, Timestamp
 
 
 class Finding(TypedDict):
@@ -77,4 +77,4 @@ class StatusReport(TypedDict):
     missing: Annotated[list[str], Schema(description="the project's required variables that have no value")]
     warnings: Annotated[list[str], Schema(description="warnings about dotenv files, git hooks and backup timers")]
     unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
-    backup: Annotated[Moment | None, Schema(description="when this store was last backed up on this computer")]
+    backup: Annotated[Timestamp | None, Schema(description="when this store was last backed up on this computer")]

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Final
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, parse_output_path, remaining
 from ....cli.results import Result, Table
 from ....cli.session import Session
-from ....cli.statuses import EXIT_UNSEARCHED
+from ....cli.statuses import EXIT_SCAN_INCOMPLETE
 from ....cli.times import format_iso, parse_duration_option
 from ....model.ref import escape_text
 from ...scan.document import coverage, describe_gaps
@@ -66,7 +66,7 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
 
         page = render_html(overview, escape_text)
         session.run(check_page_path(options.html) if options.dry_run else write_page(options.html, page))
-        written = [f"{options.tense('wrote', 'write').capitalize()} {options.html}"]
+        written = [f"{options.past_or_would('wrote', 'write').capitalize()} {options.html}"]
     elif options.dry_run:
         written = ["Nothing would change: this command is read-only."]
     return Result(
@@ -82,10 +82,10 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
             "unknown": list_unchecked(overview),
             "backup": format_iso(overview.saved),
         },
-        answer=format_summary(overview),
+        summary=format_summary(overview),
         table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if attention_items else None,
         note=[*scanned, *list_notes(overview, verbose=options.verbose), *written],
-        status=EXIT_UNSEARCHED if overview.failures or (report is not None and report.has_gaps) else 0,
+        status=EXIT_SCAN_INCOMPLETE if overview.failures or (report is not None and report.has_gaps) else 0,
     )
 
 

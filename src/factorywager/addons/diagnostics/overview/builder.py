@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ....errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError, UnavailableError
 from ....flow import Flow
 from ....model import Info, Ref
-from ....model.settings import FORWARDED, Settings
+from ....model.settings import FORWARDED_STORE, Settings
 from ....model.shell import quote_argument
 from ....operations import Operations
 from ....project.location import get_current_directory
@@ -222,7 +222,7 @@ class OverviewBuilder:
 
         overview, resolver = self.overview, self._find_resolver()
         is_here = overview.store == STORE
-        if overview.store == FORWARDED:  # the forwarding machine has the key
+        if overview.store == FORWARDED_STORE:  # the forwarding machine has the key
             return
         if not is_here and not (resolver and resolver.manifest.reads_team and os.path.lexists(storage.find(""))):
             return

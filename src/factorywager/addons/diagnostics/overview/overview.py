@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....model import Info, Ref
-from ....model.ref import entry_name
+from ....model.ref import variable_to_entry_name
 from ....model.reference import format_entry_arguments
 from ....model.shell import quote_argument
 from ..attention import AttentionItem, AttentionReason, find_attention_items
@@ -144,7 +144,7 @@ class Overview(OverviewFields):
     def get_argument(self, ref: Ref) -> str:
         """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
         name = self.get_name(ref)
-        return name if entry_name(name) == ref.name else ref.name
+        return name if variable_to_entry_name(name) == ref.name else ref.name
 
     def format_arguments(self, ref: Ref) -> str:
         """An entry as a command takes it here: by its name alone, if that is enough."""

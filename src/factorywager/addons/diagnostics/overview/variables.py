@@ -93,7 +93,7 @@ def _find_missing(inventory: Inventory) -> Iterator[str]:
         present |= {name for name in names if declared[name].compose and present >= {*resolver.list_inputs([name])}}
         missing = [name for name in names if name not in present and manifest.requires(declared[name])]
         missing = [name for name in missing if resolver.dotenv.explain_absence(name) is None]
-        for group in manifest.broken_groups(present, names):
+        for group in manifest.find_violated_groups(present, names):
             if group.rule == "all_or_none":
                 missing += [name for name in group.members if name not in present]
             elif not group.present:
@@ -105,7 +105,7 @@ def _has_value(inventory: Inventory, resolver: Resolver, name: str) -> bool:
     """A place that could not be read counts, and so does one that an app inherits, which is listed only once."""
     declaration, services = resolver.manifest.declarations[name], resolver.manifest.services_of(name)
     file = resolver.dotenv.find_fallback(name, lambda _, each: each.mode in resolver.manifest.profiles)
-    if file is not None and not file.lines[name].is_moved:
+    if file is not None and not file.lines[name].refers_to_store:
         return True
     return (declaration.default is not None and resolver.may_default(declaration)) or any(
         each.is_used and (each.resolver is resolver or (each.ref.service in services if each.ref else each.is_selected))

@@ -12,7 +12,7 @@ from ....cli.secrets import naming
 from ....cli.session import Session
 from ....errors import ArgumentValueError, NotFoundError, PlatformError
 from ....model import Ref
-from ....model.ref import HELPERS, escape_text
+from ....model.ref import HELPERS_SERVICE, escape_text
 from ....operations.tool_credentials import find_login
 from ....project.dotenv.delivery import make_name_filter
 from ....project.inventory import Inventory
@@ -71,7 +71,7 @@ def serve_secrets(
         try:
             return endpoint.serve_during(prepare(endpoint.path), Responder(snapshot, session.operations).answer_request)
         except NotStartedError as error:
-            session.output.failure(str(error), error.hint)
+            session.output.write_error_text(str(error), error.hint)
             return error.status
 
 
@@ -92,7 +92,7 @@ def _read_secrets(
         )
     for ref in entries:
         session.run(add_entry(snapshot, operations, ref))
-    session.run(list_stored(snapshot, operations, HELPERS))  # git must be able to go on to other helpers
+    session.run(list_stored(snapshot, operations, HELPERS_SERVICE))  # git must be able to go on to other helpers
     session.output.note(f"Forwarding {_join_names([*forwarded, *options.secret]) or 'no secrets'}.")
     if held_back:
         session.output.note(f"Not forwarded: {_join_names(held_back)}.")

@@ -29,7 +29,7 @@ class Options(ForwardingOptions):
     words: tuple[str, ...] = command("HOST", "host, with ssh's options and an optional command")
 
     @classmethod
-    def arrange_words(cls, words: Sequence[str]) -> Sequence[str]:
+    def preprocess_args(cls, words: Sequence[str]) -> Sequence[str]:
         line = split_ssh_arguments(
             words, [flag for field in cls.FIELDS if field.metavar is not None for flag in field.flags]
         )

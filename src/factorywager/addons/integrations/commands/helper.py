@@ -19,8 +19,8 @@ from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import Secret
 from ....model.credential_request import HELPER_TOOLS, CredentialRequest, ToolReply, require_single_line
-from ....model.ref import HELPERS
-from ....model.settings import FORWARDED, has_broker_address
+from ....model.ref import HELPERS_SERVICE
+from ....model.settings import FORWARDED_STORE, has_broker_address
 from .. import registry
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
             question = question._replace(value=_prompt_for_value(session, question))
         from ..helpers.lookup import respond  # git often has questions that need no store
 
-        service = options.service or HELPERS
+        service = options.service or HELPERS_SERVICE
         return session.run(respond(_choose_store(session, service, question), service, tool, question))
     except FactoryWagerError as error:
         return _report_failure(session, options, tool, error, *places[:1])
@@ -101,11 +101,11 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 
 def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
     """Under `fw project ssh`, credentials that were not forwarded come from this machine's own store."""
-    if session.settings.store == FORWARDED:
-        from ....stores.forwarded.own_store import find_own_store
+    if session.settings.store == FORWARDED_STORE:
+        from ....stores.forwarded.own_store import find_local_store
         from ..helpers.lookup import has_credentials
 
-        name = find_own_store(session.settings)
+        name = find_local_store(session.settings)
         if name is not None and not session.run(has_credentials(session.operations, service, question)):
             own_session = session.get_cached(lambda _: session.open_store(name))
             if session.run(has_credentials(own_session, service, question)):

@@ -27,7 +27,7 @@ from ....model.ref import escape_text
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
 from ....model.suggestions import suggest_name
-from ....stores.forwarded.own_store import find_own_store
+from ....stores.forwarded.own_store import find_local_store
 from ....system.repositories import find_worktree_root
 from ..registry import AGENTS
 from ..verification_report import describe_verifications, make_unverified_prompt
@@ -82,7 +82,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     result = _build_result(tool, options, outcome)
     for warning in outcome.warnings:
         session.output.warning(escape_text(warning))
-    default_choice = session.providers.choice(Settings.current())
+    default_choice = session.providers.select_store(Settings.current())
     if session.store_override is not None and session.store_override != default_choice.find_name(
         session.operations.terms()
     ):
@@ -96,7 +96,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
     from ..setup.integrations import Integrations
 
-    own_store = find_own_store(
+    own_store = find_local_store(
         session.settings, create=bool(tool)
     )  # under `fw project ssh`, the setup must outlast the connection
     return Integrations(
@@ -132,18 +132,21 @@ def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> R
     if not files:
         notes = [f"{tool} is already set up."]
     elif options.undo:
-        done = f"{options.tense('restored', 'restore').capitalize()} the {tool} configuration"
+        done = f"{options.past_or_would('restored', 'restore').capitalize()} the {tool} configuration"
         notes = [
             f"{done}{', without the credentials named above' if outcome.omitted else ''}. Secrets remain in the store."
         ]
     elif tool in AGENTS:
-        added = options.tense("added", "add").capitalize()
+        added = options.past_or_would("added", "add").capitalize()
         notes = [f"{added} the FactoryWager MCP server to this project's {tool} configuration."]
     elif options.dry_run:
         notes = [f"Would configure {tool} to get its credentials from the store."]
     else:
         notes = [f"{tool} now gets its credentials from the store."]
-    moved, wrote = options.tense("moved", "move").capitalize(), options.tense("wrote", "write").capitalize()
+    moved, wrote = (
+        options.past_or_would("moved", "move").capitalize(),
+        options.past_or_would("wrote", "write").capitalize(),
+    )
     notes += [f"{moved} {escape_text(name)} from plaintext to the store." for name in outcome.stored]
     notes += [f"{escape_text(name)} had another value, which its history keeps." for name in outcome.replaced]
     notes += [f"{wrote} {escape_text(name)} back in plaintext." for name in outcome.restored]

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 
 from ....errors import AuthenticationError, CorruptError, FactoryWagerError
 from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
-from ....stores.aws.stored_key import HINT, parse_credential_fields
+from ....stores.aws.stored_key import KEY_FORMAT_HINT, parse_credential_fields
 
 
 def reads(words: Sequence[str]) -> bool:
@@ -26,7 +26,7 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
     text = found.value.reveal() if found and found.value else ""
     fields = parse_keys(text)
     if not fields.get("AccessKeyId") or not fields.get("SecretAccessKey"):
-        raise CorruptError("the value does not contain AWS credentials", hint=HINT)
+        raise CorruptError("the value does not contain AWS credentials", hint=KEY_FORMAT_HINT)
     expires = fields.get("Expiration")
     if expires and _is_past(expires):
         # botocore would take them, and then report that refreshing did not help

@@ -16,8 +16,8 @@ from ....errors import FactoryWagerError
 from ....model.home import state_directory
 from ....model.named_tuple import NamedTuple
 from ....model.settings import Settings
-from ....system.files.private import make_directory
-from ....system.files.reading import read_owned
+from ....system.files.private import make_private_directory
+from ....system.files.reading import read_trusted_file
 from ....system.files.writing import append, write_atomically
 
 # The reason for the requests of tools that `fw integrate` has started: their failures are reported at once.
@@ -56,8 +56,8 @@ def record_failure(tool: str, place: str, error: FactoryWagerError) -> None:
     place = strip_login(place).partition("?")[0][:_MAX_PLACE_LENGTH]
     line = json.dumps(HelperFailure(int(time.time()), tool, place, error.code)).encode() + b"\n"
     try:
-        make_directory(os.path.dirname(path))
-        before = read_owned(path, 2 * _MAX_LOG_SIZE) or b""
+        make_private_directory(os.path.dirname(path))
+        before = read_trusted_file(path, 2 * _MAX_LOG_SIZE) or b""
         if not before:
             write_atomically(path, line, 0o600)
         elif len(before) > _MAX_LOG_SIZE:
@@ -72,7 +72,7 @@ def read_recent_failures(number: int) -> Sequence[HelperFailure]:
     """The last ones, the latest first."""
     path = _path()
     try:
-        lines = ((path and read_owned(path, 2 * _MAX_LOG_SIZE)) or b"").splitlines()
+        lines = ((path and read_trusted_file(path, 2 * _MAX_LOG_SIZE)) or b"").splitlines()
     except FactoryWagerError:
         return []
     found = []

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from ....errors import ArgumentValueError, CorruptError, LockedError, NotFoundError, StoreError
 from ....flow import Deadline, Flow
 from ....model import Ref, Secret
-from ....model.credential_request import CredentialRequest, FoundCredential, entry_name
+from ....model.credential_request import CredentialRequest, FoundCredential, format_credential_name
 from ....model.settings import has_broker_address, is_sandboxed
 from ....operations import Operations
 from ....operations.tool_credentials import ToolEntry, find_candidates, rank_entries, read_first
@@ -32,7 +32,7 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
     if question.action == "get" and is_sandboxed():
         from ..sandboxed import find_placeholder
 
-        placeholder = find_placeholder(question.places, entry_name(question.tool, question.places[-1]))
+        placeholder = find_placeholder(question.places, format_credential_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     found = yield from look_up(operations, service, question)
     if found is not None and has_broker_address():
@@ -45,7 +45,7 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
         if error.name is None:
             user = found.user if found else ""
             error.store, error.service = operations.name, service
-            error.name = entry_name(question.tool, question.places[0], user)
+            error.name = format_credential_name(question.tool, question.places[0], user)
         raise
 
 
@@ -92,7 +92,7 @@ def _get(
         return FoundCredential(entry.user, value)
     if question.required:
         user = "" if question.is_user_secret else question.user or ""
-        raise operations.missing(Ref(service, entry_name(question.tool, question.places[0], user)))
+        raise operations.missing(Ref(service, format_credential_name(question.tool, question.places[0], user)))
     return None
 
 
@@ -113,7 +113,7 @@ def _store(
     if found is not None and _is_same(question, *found):
         return FoundCredential()
     place = question.places[0]
-    name = entry_name(question.tool, place, question.user or "")
+    name = format_credential_name(question.tool, place, question.user or "")
     replaced = [entry for entry in entries if question.single_user and entry.place == place and entry.name != name]
     if (yield from operations.find_protected(service, [entry.name for entry in replaced])):
         operations = operations.protecting()

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from .change import (
     Exists,
     LoginCall,
@@ -41,7 +41,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     text = texts[0] or ""
     wanted = {label: f"{label}@{program}" for label in places or ("default",)}
-    entry = entry_name("ansible", next(iter(wanted)))
+    entry = format_credential_name("ansible", next(iter(wanted)))
     if match := _LIST.search(text):
         identities = [each.strip() for each in match[1].split(",") if each.strip()]
         if any(each.startswith(f"{label}@") and each != one for each in identities for label, one in wanted.items()):

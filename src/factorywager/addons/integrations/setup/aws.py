@@ -9,7 +9,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from ..helpers import aws as helper
 from .change import (
     Exists,
@@ -75,7 +75,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         credentials, found = _without_keys(credentials, profile)
         if not found:
             config, found = _without_keys(config, section)
-        name = entry_name("aws", profile)
+        name = format_credential_name("aws", profile)
         if found:
             values[name] = _join_keys(found)
         if not helper_lines:
@@ -89,7 +89,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     for section, line in _walk(texts[0]):
         if not (match := _OWN.fullmatch(line.strip())):
             continue
-        profile, name = section.removeprefix("profile "), entry_name("aws", match[1].strip('"'))
+        profile, name = section.removeprefix("profile "), format_credential_name("aws", match[1].strip('"'))
         others = [each for each in (*_lines(config, section), *_lines(credentials, profile)) if each != line]
         if any(_key(each) in (*_KEYS, *_OTHER_SOURCES) for each in others):
             continue

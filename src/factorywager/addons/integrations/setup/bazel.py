@@ -9,7 +9,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block
 from .logins import StoredLogins
 from .windows import use_slashes
@@ -39,7 +39,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         option = f"--credential_helper={host}{'=' if host else ''}{use_slashes(program)}"
         text = append_block(text, f'common "{option}"\n' if " " in option else f"common {option}\n")
     host = places[0].removeprefix("https://").rstrip("/") if places else ""
-    entry = entry_name("bazel", f"https://{host}") if host and "*" not in host else None
+    entry = format_credential_name("bazel", f"https://{host}") if host and "*" not in host else None
     advice = f"bazel no longer uses {', '.join(replaced)}. To undo this, run `fw integrate bazel --undo`."
     return ToolChange((text,), entry=entry, advice=advice if replaced else None)
 

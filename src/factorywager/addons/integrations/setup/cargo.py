@@ -14,7 +14,7 @@ from typing import Any, Final
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
 from ....formats.toml_writing import format_toml_value
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from .change import (
     Exists,
     LoginCall,
@@ -87,7 +87,9 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     names = yield from logins.list_names("cargo")
     for table, index in _find_registries(config).items():
         existing = tokens.get("registries", {}).get(table[1]) if table[1:] else tokens.get("registry")
-        spellings = (entry_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/")))
+        spellings = (
+            format_credential_name("cargo", each) for each in (index, index.removeprefix("sparse+").rstrip("/"))
+        )
         name = next((each for each in spellings if each in names), None)
         if name and "token" not in (existing or {}) and (token := (yield from logins.read(name))) is not None:
             line = f"token = {format_toml_value(token)}"
@@ -132,7 +134,7 @@ def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tupl
         if header := re.match(r"\s*\[\s*(.+?)\s*\]", line):
             place = known.get(header[1])
         if place is not None and re.match(r"\s*token\s*=", line):
-            values[entry_name("cargo", place)] = str(_read(line, path)["token"])
+            values[format_credential_name("cargo", place)] = str(_read(line, path)["token"])
         else:
             left.append(line)
     return ("".join(left) if values else text), values

@@ -76,7 +76,7 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     walk = TomlWalk(text.replace("\ufeff", " ", 1))
     for _ in walk.leaves():
         pass
-    places = {key: walk.keys[*_TABLE, key] for key in ("command", "env_vars") if key in entry}
+    places = {key: walk.key_offsets[*_TABLE, key] for key in ("command", "env_vars") if key in entry}
     if any(text[text.rfind("\n", 0, at) + 1 : at].strip() for at in places.values()):
         raise setting_conflict_error(
             path, f"the server factorywager is outdated, and is not defined as a [{'.'.join(_TABLE)}] table"

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from ....errors import ConflictError, CorruptError
 from ....flow import Flow
-from ....model.credential_request import CredentialRequest, entry_name, parse_entry_name
+from ....model.credential_request import CredentialRequest, format_credential_name, parse_credential_name
 from ..helpers import docker as docker_helper
 from .change import (
     Exists,
@@ -71,7 +71,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     document = parse_json_object(texts[0], paths[0])
     helpers, auths = document.get("credHelpers") or {}, document.get("auths") or {}
-    accounts = {name: parse_entry_name("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))}
+    accounts = {
+        name: parse_credential_name("docker", name) or ("", "") for name in (yield from logins.list_names("docker"))
+    }
     for registry in [registry for registry, helper in helpers.items() if helper == _OWN]:
         del helpers[registry]
         keys = sorted((key for key in auths if _host(key) == registry), key=lambda key: key != registry)
@@ -81,7 +83,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
         places = question.places if isinstance(question, CredentialRequest) else ()
         name = next((name for place in places for name in accounts if accounts[name][0] == place), None)
         if name is None:
-            logins.omit(entry_name("docker", registry), "it is not in the store")
+            logins.omit(format_credential_name("docker", registry), "it is not in the store")
         elif document.get("credsStore") and not logins.was_moved(name):
             logins.omit(name, f"docker uses {document['credsStore']} (credsStore) again, and needs a `docker login`")
         elif (value := (yield from logins.read(name, multiline=True))) is not None:
@@ -95,7 +97,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    registry, user = parse_entry_name("docker", login.entry) or ("", "")
+    registry, user = parse_credential_name("docker", login.entry) or ("", "")
     helper = parse_json_object(texts[0], paths[0])["credHelpers"][registry]
 
     def check_output(output: str) -> bool:
@@ -131,8 +133,8 @@ def _extract_login(registry: str, login: dict[str, Any], path: str) -> dict[str,
         user, password = _read_auth(auth, registry, path)
     token = login.pop("identitytoken", None)
     if token:
-        return {entry_name("docker", registry, _IDENTITY): token}
-    return {entry_name("docker", registry, user): password} if password else {}
+        return {format_credential_name("docker", registry, _IDENTITY): token}
+    return {format_credential_name("docker", registry, user): password} if password else {}
 
 
 def _read_auth(auth: object, registry: str, path: str) -> tuple[str, str]:

@@ -110,7 +110,7 @@ def write_change(change: ChangedFile) -> None:
     if before is None:
         make_public_directory(os.path.dirname(path))
         draft.write(after, 0o700 if after.startswith(b"#!") else 0o600)
-        draft.place()
+        draft.move_into_place()
     else:
         draft.write(after)
         draft.swap(before)

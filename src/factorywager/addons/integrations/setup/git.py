@@ -12,7 +12,7 @@ from urllib.parse import quote, unquote
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ....model.credential_request import entry_name, parse_entry_name
+from ....model.credential_request import format_credential_name, parse_credential_name
 from ..helpers.git import normalize_account
 from . import git_helpers
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, drop_lines, setting_conflict_error
@@ -126,7 +126,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     existing: dict[str, str] = {}
     for each in kept:
         _without_logins(each, (), (), existing, by_path=False)
-    accounts = {name: parse_entry_name("git", name) or ("", "") for name in order if name not in existing}
+    accounts = {name: parse_credential_name("git", name) or ("", "") for name in order if name not in existing}
     lines: dict[tuple[str, str], str] = {}
     for name, (place, user) in accounts.items():
         if not any(covers_url(url, place) for url in urls):
@@ -153,7 +153,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    url, user = parse_entry_name("git", login.entry) or ("", "")
+    url, user = parse_credential_name("git", login.entry) or ("", "")
     scheme, _, rest = url.partition("://")
     host, _, path = rest.partition("/")
     attributes = {"protocol": scheme, "host": host, "path": path, "username": user}
@@ -182,7 +182,7 @@ def _without_sections(text: str, names: Sequence[str], elsewhere: str) -> tuple[
             urls.append(url)
             kept += drop_lines(_OWN_LINES.sub("\0\n", section), lambda line: line == "\0\n")
             continue
-        users = {each[1]: name for name in names if (each := parse_entry_name("git", name)) and each[0] == url}
+        users = {each[1]: name for name in names if (each := parse_credential_name("git", name)) and each[0] == url}
         chosen = [name for user, name in users.items() if lines == [f"\tusername = {_quote(user)}"]]
         helpers = [line.partition("=")[2] for line in lines[1:]] if lines[:1] == ["\thelper ="] else []
         is_copy = helpers and all(each in kept + elsewhere for each in helpers)
@@ -218,7 +218,7 @@ def _quote(value: str) -> str:
 def _pin_default_users(text: str, values: Mapping[str, str]) -> str:
     """Of several accounts for a place, git takes the first line's if a URL names none; the store keeps no order."""
     users: dict[str, list[str]] = {}
-    for place, user in filter(None, (parse_entry_name("git", name) for name in values)):
+    for place, user in filter(None, (parse_credential_name("git", name) for name in values)):
         users.setdefault(place, []).append(user)
     for place, (first, *more) in users.items():
         if more and first:  # a login for any user comes first by itself
@@ -262,7 +262,7 @@ def _without_logins(
         user, password = normalize_account(unquote(login[2]), unquote(login[3]))
         path = unquote(login[5] or "").strip("/")
         places = dict.fromkeys((f"{host}/{path}" if path else host, *(() if by_path else (host,))))
-        names = [entry_name("git", place, user) for place in places]
+        names = [format_credential_name("git", place, user) for place in places]
         if not password or (not user and values.get(names[0], password) != password):
             left.append(line)  # a second token for any user would have the first one's name
             continue

@@ -13,7 +13,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from .change import (
     Exists,
     LoginCall,
@@ -63,7 +63,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if "credential_source" in document and not SETTING.search(texts[0]):
         document[_FORMER] = document["credential_source"]
     document["credential_source"] = source
-    return ToolChange((format_json_like(document, texts[0]),), entry=entry_name("google", name), advice=_ADVICE)
+    return ToolChange(
+        (format_json_like(document, texts[0]),), entry=format_credential_name("google", name), advice=_ADVICE
+    )
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:

@@ -21,7 +21,7 @@ from ....errors import (
 )
 from ....flow import Flow
 from ....model import Ref, Secret
-from ....model.ref import HELPERS
+from ....model.ref import HELPERS_SERVICE
 from ....model.settings import Settings
 from ....operations import Operations
 from ....operations.follow import resolve_references
@@ -29,7 +29,7 @@ from ....records.journal import Journal, Stage
 from ....records.reader import JournalReader
 from ....records.writer import JournalWriter
 from ....stores.abilities import KeepsVersions, Lasting
-from ....stores.provider import is_native
+from ....stores.provider import is_system_keyring
 from ....system.processes import require_in_path
 from .. import registry
 from ..passwords import Passwords
@@ -107,7 +107,7 @@ class Integrations:
         self._store_named = store
         self._accept = accept
         self._root = root
-        self._records = JournalReader.of(operations, INTEGRATIONS)
+        self._records = JournalReader.from_operations(operations, INTEGRATIONS)
 
     def integrate(self, tool: str, places: Sequence[str]) -> Flow[IntegrationOutcome]:
         """Set a tool up to ask the store; a dry run writes nothing.
@@ -137,19 +137,21 @@ class Integrations:
         before = {path: read_text(path) for path in paths}
         texts = [before[path] for path in paths]
         change = yield from plan_change(module, paths, texts, places, program, self._environment)
-        values = {(HELPERS, name): value for name, value in change.values.items()} | {**change.passwords}
+        values = {(HELPERS_SERVICE, name): value for name, value in change.values.items()} | {**change.passwords}
         values = yield from resolve_references(self._operations, values)
         after = before | {path: new for path, new in zip(paths, change.texts, strict=True) if new != before[path]}
         files = list_changes(before, after)
         logins = [_as_login(*each) for each in values.items()]
         stored = [describe_login(login) for login in logins]
-        existing = (yield from self._operations.get(Ref(HELPERS, change.entry))) if change.entry else None
+        existing = (yield from self._operations.get(Ref(HELPERS_SERVICE, change.entry))) if change.entry else None
         missing = change.entry if existing is None else None
         verifications: Sequence[Verification] = ()
         earlier: dict[Entry, str | None] = {}
         if files:
             if change.entry and existing is not None:
-                logins.append(ToolLogin(change.entry, self._operations.text(Ref(HELPERS, change.entry), existing)))
+                logins.append(
+                    ToolLogin(change.entry, self._operations.text(Ref(HELPERS_SERVICE, change.entry), existing))
+                )
             calls = {login: module.calls(login, paths, change.texts) for login in logins}
             verifier = LoginVerifier(tool, self._environment, self._store_named, self._operations.timeout)
             if is_dry_run:
@@ -231,7 +233,7 @@ class Integrations:
             yield from self._write(entry, value)
 
     def _read(self, entry: Entry) -> Flow[str | None]:
-        if entry[0] != HELPERS:  # what python-keyring's callers ask for, as its command answers them
+        if entry[0] != HELPERS_SERVICE:  # what python-keyring's callers ask for, as its command answers them
             return (yield from Passwords(self._operations).get(*entry))
         if (value := (yield from self._operations.get(Ref(*entry)))) is None:
             return None
@@ -239,7 +241,7 @@ class Integrations:
             return bytes(view).decode("utf-8", "surrogateescape")
 
     def _write(self, entry: Entry, value: str | None) -> Flow[object]:
-        passwords = None if entry[0] == HELPERS else Passwords(self._operations)
+        passwords = None if entry[0] == HELPERS_SERVICE else Passwords(self._operations)
         if value is None:
             return passwords.delete(*entry) if passwords else self._operations.delete(Ref(*entry))
         secret = Secret(value.encode("utf-8", "surrogateescape"))
@@ -248,7 +250,9 @@ class Integrations:
     def _require_history(self, ref: Ref) -> Flow[None]:
         """Raise unless the store will keep the value that is replaced."""
         store = yield from self._operations.serving(self._operations.terms())
-        if isinstance(store, KeepsVersions) or (is_native(store.name) and Settings.current().history is not False):
+        if isinstance(store, KeepsVersions) or (
+            is_system_keyring(store.name) and Settings.current().history is not False
+        ):
             return
         raise self._operations.error(
             ConflictError,
@@ -353,7 +357,7 @@ class Integrations:
 
 
 def _is_interrupted(tool: str, journal: Journal[IntegrationRecord]) -> bool:
-    return journal.unfinished and journal.items[0].tool == tool
+    return journal.is_unfinished and journal.items[0].tool == tool
 
 
 def _restore_files(files: Sequence[ChangedFile]) -> None:
@@ -364,7 +368,7 @@ def _restore_files(files: Sequence[ChangedFile]) -> None:
 
 
 def _as_login(entry: Entry, value: str) -> ToolLogin:
-    return ToolLogin(entry[1], value) if entry[0] == HELPERS else ToolLogin(entry[0], value, entry[1])
+    return ToolLogin(entry[1], value) if entry[0] == HELPERS_SERVICE else ToolLogin(entry[0], value, entry[1])
 
 
 def _describe(entry: Entry) -> str:

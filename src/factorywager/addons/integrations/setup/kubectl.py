@@ -15,7 +15,7 @@ from typing import Final
 from ....errors import CorruptError, NotFoundError
 from ....flow import Flow
 from ....model import Secret
-from ....model.credential_request import CredentialRequest, FoundCredential, entry_name
+from ....model.credential_request import CredentialRequest, FoundCredential, format_credential_name
 from ..helpers import kubectl as helper
 from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
 from .logins import StoredLogins
@@ -95,9 +95,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
                 raise setting_conflict_error(paths[at], f"user {name} uses an unsupported kind of credentials")
             continue
         if fields:
-            values[entry_name("kubectl", name)] = _build_credential(fields, name, paths[at])
+            values[format_credential_name("kubectl", name)] = _build_credential(fields, name, paths[at])
         else:
-            entry = entry_name("kubectl", name)
+            entry = format_credential_name("kubectl", name)
         plugin = "".join(f"{indent}    {line}\n" for line in _PLUGIN.format(name=json.dumps(name)).splitlines())
         head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
         before, _, after = (written[at] or "").partition(user[0])
@@ -116,7 +116,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
                 continue
             block = user[3].replace(plugin, "")
             if not _parse_user_fields(block).keys() & {*_CREDENTIALS}:
-                fields = yield from _read_fields(entry_name("kubectl", name), logins)
+                fields = yield from _read_fields(format_credential_name("kubectl", name), logins)
                 block = user[3].replace(
                     plugin, "".join(f"{user[1]}    {key}: {each}\n" for key, each in fields.items())
                 )

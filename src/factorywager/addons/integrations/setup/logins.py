@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from ....errors import CorruptError, LockedError
 from ....flow import Flow
 from ....model import Ref
-from ....model.ref import HELPERS
+from ....model.ref import HELPERS_SERVICE
 
 if TYPE_CHECKING:
     from ....operations import Operations
@@ -42,20 +42,22 @@ class StoredLogins:
 
     def list_names(self, tool: str) -> Flow[list[str]]:
         """Return the names of a tool's entries, the most recently written first, as its helper prefers them."""
-        names = [name for service, name in self.values if service == HELPERS]
+        names = [name for service, name in self.values if service == HELPERS_SERVICE]
         if self.operations is not None:
-            infos = yield from self.operations.list(HELPERS)
+            infos = yield from self.operations.list(HELPERS_SERVICE)
             infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
             names = [info.name for info in infos]
         return [name for name in names if name.startswith(f"{tool}:")]
 
-    def read(self, name: str, service: str = HELPERS, *, multiline: bool = False) -> Flow[str | None]:
+    def read(self, name: str, service: str = HELPERS_SERVICE, *, multiline: bool = False) -> Flow[str | None]:
         """Return a value for the caller to write back, or ``None`` after noting why there is none."""
         entry = (service, name)
         if entry not in self.values and entry not in self.omitted and self.operations is not None:
-            if service == HELPERS and not self.values and not self.omitted:  # one prompt unlocks all, and names them
+            if (
+                service == HELPERS_SERVICE and not self.values and not self.omitted
+            ):  # one prompt unlocks all, and names them
                 names = yield from self.list_names(name.partition(":")[0])
-                self.operations.unlocker.announced += [Ref(HELPERS, each) for each in names]
+                self.operations.unlocker.expected_refs += [Ref(HELPERS_SERVICE, each) for each in names]
             try:
                 value = yield from _read_value(self.operations, entry)
             except CorruptError:
@@ -67,21 +69,23 @@ class StoredLogins:
             else:
                 if value is not None:
                     self.values[entry] = value
-                elif service == HELPERS or entry in (self.moved or ()):  # most URLs with a user have no password
+                elif service == HELPERS_SERVICE or entry in (
+                    self.moved or ()
+                ):  # most URLs with a user have no password
                     self.omit(name, f"it is not in the {self.operations.name} store", service)
         if not multiline and {*self.values.get(entry, "")} & {"\r", "\n"}:
             self.omit(name, "its value has multiple lines", service)
         return self.values.get(entry)
 
-    def omit(self, name: str, reason: str, service: str = HELPERS) -> None:
+    def omit(self, name: str, reason: str, service: str = HELPERS_SERVICE) -> None:
         self.values.pop((service, name), None)
         self.omitted[service, name] = reason
 
-    def was_moved(self, name: str, service: str = HELPERS) -> bool:
+    def was_moved(self, name: str, service: str = HELPERS_SERVICE) -> bool:
         """Whether a journal says that the credential was in the tool's files."""
         return (service, name) in (self.moved or ())
 
-    def may_have_moved(self, name: str, service: str = HELPERS) -> bool:
+    def may_have_moved(self, name: str, service: str = HELPERS_SERVICE) -> bool:
         return self.moved is None or self.was_moved(name, service)
 
     def was_elsewhere(self, name: str, path: str) -> bool:
@@ -93,7 +97,7 @@ def _read_value(operations: Operations, entry: Entry) -> Flow[str | None]:
     from ....operations.follow import follow
     from ..passwords import Passwords
 
-    if entry[0] != HELPERS:
+    if entry[0] != HELPERS_SERVICE:
         return (yield from Passwords(operations).get(*entry))
     value = yield from operations.get(Ref(*entry))
     return None if value is None else operations.text(entry, (yield from follow(operations, value)))

@@ -15,8 +15,8 @@ from typing import Final
 
 from ....flow import Flow
 from ....model import Ref
-from ....model.credential_request import entry_name, parse_entry_name
-from ....model.ref import HELPERS
+from ....model.credential_request import format_credential_name, parse_credential_name
+from ....model.ref import HELPERS_SERVICE
 from ....model.reference import SCHEME, format_reference
 from ....running.npm_files import LEGACY_REFERENCE, LOGIN_LINE, list_missing_variables, list_npm_files
 from ....system.processes import python_argv
@@ -100,7 +100,7 @@ def restore_tokens(
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    place, key = parse_entry_name("npm", login.entry) or ("", "")
+    place, key = parse_credential_name("npm", login.entry) or ("", "")
     key = key or "_authToken"
     reference = list_missing_variables(texts[0] or "", texts[1] or "")[f"npm_config_//{place}/:{key}"]
     check_output = expect_output(login.value)
@@ -123,8 +123,8 @@ def list_moved_registries(listed: str) -> list[str]:
 
 
 def _entry(place: str, key: str) -> str:
-    return entry_name("npm", place, "" if key == "_authToken" else key)
+    return format_credential_name("npm", place, "" if key == "_authToken" else key)
 
 
 def _reference(place: str, key: str) -> str:
-    return format_reference(Ref(HELPERS, _entry(place, key)))
+    return format_reference(Ref(HELPERS_SERVICE, _entry(place, key)))

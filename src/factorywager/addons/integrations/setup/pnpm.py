@@ -14,7 +14,7 @@ from typing import Final
 from ....errors import ArgumentValueError
 from ....flow import Flow
 from ....formats.npmrc import parse_npmrc_value, quote_npmrc_value
-from ....model.credential_request import entry_name, parse_entry_name
+from ....model.credential_request import format_credential_name, parse_credential_name
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins
@@ -61,7 +61,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     def moved(found: re.Match[str]) -> str:
         if found[1] not in wanted or "${" in found[2]:
             return found[0]
-        values[entry_name("npm", found[1])] = parse_npmrc_value(found[2])
+        values[format_credential_name("npm", found[1])] = parse_npmrc_value(found[2])
         return ""
 
     pnpm_text = _TOKEN.sub(moved, pnpm_text)
@@ -76,7 +76,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         change = npm.change(paths[1:], of_npm, kept, program)
         values |= change.values
         of_npm = change.texts
-    entry = entry_name("npm", wanted[0])
+    entry = format_credential_name("npm", wanted[0])
     return ToolChange((pnpm_text, *of_npm), values, None if entry in values else entry)
 
 
@@ -85,7 +85,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     existing = {place for text in (pnpm_text, shared) for place, _ in _TOKEN.findall(text)}
     restored = set()
     for found in _HELPER.finditer(texts[0] or ""):
-        place, name, line = found[1], entry_name("npm", found[1]), ""
+        place, name, line = found[1], format_credential_name("npm", found[1]), ""
         if not found[2].endswith(f" helper pnpm {place}"):
             continue
         is_listed = place in npm.list_moved_registries(listed)
@@ -100,7 +100,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
-    place, key = parse_entry_name("npm", login.entry) or ("", "")
+    place, key = parse_credential_name("npm", login.entry) or ("", "")
     if key:  # only a token has a helper
         return npm.calls(login, paths[1:], texts[1:])
     line = dict(_HELPER.findall(texts[0] or ""))[place]

@@ -13,7 +13,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from ..helpers import ssh_agent
 from ..helpers.askpass import normalize_key_path
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output
@@ -53,7 +53,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         for key in keys:
             text = append_block(text, _build_windows_line(program, key))
         return ToolChange(
-            (text, *public), entry=entry_name("ssh-key", normalize_key_path(keys[0])), advice=_WINDOWS_ADVICE
+            (text, *public),
+            entry=format_credential_name("ssh-key", normalize_key_path(keys[0])),
+            advice=_WINDOWS_ADVICE,
         )
     for each in (program, *keys):
         if not _PLAIN.fullmatch(each):
@@ -62,7 +64,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             )
     for key in keys:
         text = append_block(text, _BLOCK.format(key=key, program=program))
-    return ToolChange((text, *public), entry=entry_name("ssh-key", keys[0]))
+    return ToolChange((text, *public), entry=format_credential_name("ssh-key", keys[0]))
 
 
 def _build_windows_line(program: str, key: str) -> str:

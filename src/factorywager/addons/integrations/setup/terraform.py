@@ -14,7 +14,7 @@ from typing import Final
 
 from ....errors import ArgumentValueError
 from ....flow import Flow
-from ....model.credential_request import entry_name
+from ....model.credential_request import format_credential_name
 from ....system.files.exchange import read_if_exists
 from .change import (
     Exists,
@@ -102,7 +102,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if logins:
         tokens = format_json_like(document | {"credentials": {}}, tokens)
     # what `terraform login` has written counts more (`Merge` in cliconfig.go)
-    values = {entry_name("terraform", host): token for host, token in (configured_tokens | logins).items()}
+    values = {format_credential_name("terraform", host): token for host, token in (configured_tokens | logins).items()}
     script = build_launcher(paths[1], helper, program)
     return ToolChange(
         (append_block(text, _BLOCK), script, tokens, *(append_block(each, _BLOCK) for each in others)), values

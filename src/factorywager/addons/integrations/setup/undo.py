@@ -86,7 +86,7 @@ def record_layouts(
     # All or none: a credential can go back to another file than it came from, whose layout would then drop it.
     is_complete = None not in layouts.values()
     return [
-        FileLayout(paths.index(path), fingerprints.of(_KIND, *_encode(after[path], undone[path])), layout or ())
+        FileLayout(paths.index(path), fingerprints.compute(_KIND, *_encode(after[path], undone[path])), layout or ())
         if is_complete
         else FileLayout(paths.index(path), None, ())
         for path, layout in layouts.items()

@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 from ....errors import DeadlineError, InteractionNotAllowedError, LockedError, PlatformError, StoreError
 from ....flow import Deadline, Flow
 from ....model import Ref
-from ....model.ref import HELPERS
+from ....model.ref import HELPERS_SERVICE
 from ....model.settings import INTERACTIVE, REASON, STORE
 from ....operations import Operations
 from ....system.processes import Command, ProcessResult, RunProcess, find_program
@@ -123,7 +123,9 @@ class LoginVerifier:
 
         operations = Operations(open_store_lazily(self._store))
         try:
-            value = yield from operations.get(Ref(login.entry, login.user) if login.user else Ref(HELPERS, login.entry))
+            value = yield from operations.get(
+                Ref(login.entry, login.user) if login.user else Ref(HELPERS_SERVICE, login.entry)
+            )
         except (LockedError, InteractionNotAllowedError):
             return True
         except StoreError:

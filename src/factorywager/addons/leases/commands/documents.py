@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import DryRun, Schema, Timestamp
 
 
 class LeaseShown(TypedDict):
@@ -14,7 +14,7 @@ class LeaseShown(TypedDict):
     source: str
     project: str
     place: Annotated[str, Schema(description="the server path or command that issued the lease")]
-    begun: Moment
+    begun: Timestamp
     left: Annotated[bool, Schema(description="whether `fw run` exited without revoking the lease")]
 
 

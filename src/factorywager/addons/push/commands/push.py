@@ -78,7 +78,7 @@ def run(session: Session, options: Options) -> Result[Pushed]:
         if options.forget:
             _forget_targets(session, options, records, targets)
         else:
-            key = session.run((keys.find if is_read_only else keys.obtain)(session.operations)) or Fingerprints()
+            key = session.run((keys.find if is_read_only else keys.get_or_create)(session.operations)) or Fingerprints()
             cleanup.callback(key.wipe)
             for push in pushes:  # all of them first, so that one prompt names every protected secret
                 try:
@@ -141,13 +141,13 @@ def _show_plan(session: Session, push: Push) -> None:
         for name, change in rows:
             output.note(f"{name}  {change}")
     elif rows:
-        output.table(("NAME", "CHANGE"), rows)
+        output.write_table(("NAME", "CHANGE"), rows)
 
 
 def _apply_plan(session: Session, options: Options, records: PushRecords, push: Push) -> None:
     changes, label = _count_changes(push), push.record.label
     if changes and not options.yes:
-        if not session.at_terminal:
+        if not session.can_prompt_at_terminal:
             raise ArgumentValueError("nothing was pushed, because there is no terminal to ask at", hint="add --yes")
         if not session.prompts.confirm(f"{push.host.caution} Make {changes} on {label}?".lstrip()):
             raise CanceledError("nothing was pushed")
@@ -185,7 +185,9 @@ def _forget_targets(session: Session, options: Options, records: PushRecords, ta
             records.save(record._replace(secrets={k: each for k, each in record.secrets.items() if k not in names}))
         if names:
             subject = f"{', '.join(names)} on {record.label}" if options.only else record.label
-            session.output.note(f"{options.tense('forgot', 'forget').capitalize()} {subject}. The host is unchanged.")
+            session.output.note(
+                f"{options.past_or_would('forgot', 'forget').capitalize()} {subject}. The host is unchanged."
+            )
 
 
 def _describe_push(push: Push, error: FactoryWagerError | None) -> PushTargetShown:

@@ -9,7 +9,7 @@ from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, Pla
 from ....project.delivery import list_deliverable
 from ....project.local_values import LocalValue, are_comparable, read_local_values
 from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
-from ....project.pushed_copies import open_target
+from ....project.pushed_copies import open_target_resolver
 from ....records.pushes import PushedSecret, PushRecord, PushRecords
 from ..client import HostClient
 from ..hosts import HOSTS, Listing
@@ -47,7 +47,7 @@ class Push:
     def read_values(self, current: Resolver, key: Fingerprints) -> None:
         """Read the target's secrets, leaving protected ones locked. Fail if one is invalid or cannot be read."""
         self.record = self.record._replace(root=current.project.root)
-        self._resolver = resolver = open_target(current, self.record)
+        self._resolver = resolver = open_target_resolver(current, self.record)
         self._values = self._session.run(read_local_values(resolver, self._select_names(resolver), key))
         outcomes = {name: each.outcome for name, each in self._values.items()}
         _require_readable(resolver, {name: each for name, each in outcomes.items() if not each.is_protected})

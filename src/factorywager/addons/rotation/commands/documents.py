@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, NotRequired, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import DryRun, Schema, Timestamp
 
 
 class RotationShown(TypedDict):
@@ -26,8 +26,8 @@ class RotationShown(TypedDict):
         "undoing",
         "undone",
     ]
-    begun: Moment
-    waits_until: Moment | None
+    begun: Timestamp
+    waits_until: Timestamp | None
 
 
 class RotationPlanned(TypedDict):
@@ -37,7 +37,7 @@ class RotationPlanned(TypedDict):
     service: str
     name: str
     driver: str | None
-    due: Moment | None
+    due: Timestamp | None
     person: Annotated[str | None, Schema(description="why the secret cannot be rotated unattended")]
 
 

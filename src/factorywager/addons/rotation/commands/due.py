@@ -74,12 +74,12 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
     plans = _load_plans(session)
     services = {*session.services, session.shared_service, *(each.ref.service for each in plans)}
     journals = [each for each in session.run(rotations.journals()) if each.items[0].service in services]
-    unfinished = [each for each in journals if each.unfinished]
+    unfinished = [each for each in journals if each.is_unfinished]
     leaked = {each.ref for each in plans if each.task is not None and each.task.leaked}
     busy = {each.items[0].ref for each in unfinished} - leaked
     wanted = [each for each in plans if each.is_due(datetime.now().astimezone()) and each.ref not in busy]
     skipped = []
-    if session.at_terminal:
+    if session.can_prompt_at_terminal:
         session.allow_protected(ref for each in wanted if each.task and not each.person for ref in _list_refs(each))
     else:  # a scheduled job must not open a dialog
         wanted = [_flag_protected(session, each) for each in wanted]

@@ -91,12 +91,12 @@ class IncidentRotation:
 
     def _ask_to_restart(self) -> bool:
         options = self._options
-        if options.resume or options.yes or options.dry_run or not self._session.at_terminal:
+        if options.resume or options.yes or options.dry_run or not self._session.can_prompt_at_terminal:
             return False
         return self._session.prompts.confirm("The last checklist is finished. Start a new one, for a new incident?")
 
     def _confirm(self, steps: Mapping[Ref, Step]) -> bool:
-        if self._options.yes or not self._session.at_terminal:
+        if self._options.yes or not self._session.can_prompt_at_terminal:
             return self._options.yes
         left = format_count(len(_list_open(steps)), "secret")
         if not self._session.prompts.confirm(f"{left} to go. Is this machine clean?"):
@@ -109,7 +109,7 @@ class IncidentRotation:
         """Finish the rotations that an earlier run of the checklist left halfway."""
         session, steps = self._session, self._read_steps()
         for journal in session.run(self._rotations.journals()):
-            if journal.unfinished and journal.items[0].leaked and journal.items[0].ref in steps:
+            if journal.is_unfinished and journal.items[0].leaked and journal.items[0].ref in steps:
                 try:
                     session.output.note(
                         describe_rotation(session, session.run(self._rotations.resume(journal, waits=False)))
@@ -146,7 +146,7 @@ class IncidentRotation:
         name = find_declared_variable(session, ref) or format_reference(ref)
         task = self._plan(name, None)
         is_manual = task.driver == "by-hand"
-        if not session.at_terminal:
+        if not session.can_prompt_at_terminal:
             return None if is_manual else task
         if self._options.yes and not is_manual:
             return task
@@ -170,7 +170,7 @@ class IncidentRotation:
         notes, left, how = revoking.revoke_at_issuer(session, ref, old, None)
         for note in notes:
             session.output.note(note)
-        if not (left or (is_gone and not old)) or not session.at_terminal:
+        if not (left or (is_gone and not old)) or not session.can_prompt_at_terminal:
             return
         if session.prompts.confirm(f"{how or 'Revoke the old value with its issuer.'} Have you revoked it?"):
             revoking.mark_revoked(session, ref, left)
@@ -192,7 +192,7 @@ class IncidentRotation:
             notes = ["No checklist to resume." if self._options.resume else "No secrets to rotate."]
         elif not left:
             notes[0] += "" if has_run else " For a new incident, add --force."
-        elif session.at_terminal or has_run or session.dry_run:
+        elif session.can_prompt_at_terminal or has_run or session.dry_run:
             notes[0] += " Run this command again in a terminal to continue." if has_run else " Nothing was changed."
         else:
             notes[0] += " Nothing was changed: run this in a terminal, or add --yes to rotate what needs no input."

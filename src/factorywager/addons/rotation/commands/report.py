@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from ....cli.results import Result, Table
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.team_changes import find_other_copies
+from ....cli.secrets.team_changes import get_team_copy_updater
 from ....cli.times import format_iso_seconds, format_local
 from ....errors import CorruptError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
@@ -49,7 +49,7 @@ def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -
 
 def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     """Warn of other entries with the old value in the team file, or with ``--store team`` in the user's own store."""
-    other = find_other_copies(session)
+    other = get_team_copy_updater(session)
     if other is None:
         return
     secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
@@ -57,7 +57,8 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
         if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
             edit = f"`fw secret edit --store {other.operations.name} {format_ref_arguments(ref)}`"
             session.output.warning(
-                f"{ref} in {other.place} also contains the old value and will not be updated; update it with {edit}"
+                f"{ref} in {other.other_store_label} also contains the old value and will not be updated; update it "
+                f"with {edit}"
             )
 
 

@@ -14,7 +14,7 @@ from ....cli.options import DryRunOptions, argument, flag, option
 from ....cli.results import Result
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument, resolve_for_changing
-from ....cli.secrets.team_changes import choose_session, find_other_copies
+from ....cli.secrets.team_changes import choose_session, get_team_copy_updater
 from ....cli.session import Session
 from ....errors import InteractionRequiredError, NotFoundError
 from ....operations import leaks
@@ -42,7 +42,7 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[Revoked]:
     if not options.undo:
         session.allow_protected()
-    if find_other_copies(session) is not None and not revoking.list_old_values(
+    if get_team_copy_updater(session) is not None and not revoking.list_old_values(
         session, resolve_for_changing(session, options.name)
     ):
         session = choose_session(session, options.name)
@@ -57,8 +57,8 @@ def run(session: Session, options: Options) -> Result[Revoked]:
         return _build_result(
             session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}."
         )
-    if not options.dry_run and (other := find_other_copies(session)) is not None:
-        other.warn(ref, deleted=not session.run(session.operations.exists(ref)))
+    if not options.dry_run and (other := get_team_copy_updater(session)) is not None:
+        other.warn_if_stale(ref, deleted=not session.run(session.operations.exists(ref)))
     notes, left, how = revoking.RevocationOutcome([], old)
     if not options.by_hand:
         notes, left, how = revoking.revoke_at_issuer(session, ref, old, options.at, yes=options.yes)
@@ -99,7 +99,7 @@ def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> 
     """
     while notes:
         session.output.note(notes.pop(0))
-    if not (session.at_terminal and session.prompts.confirm(f"{how} Have you revoked it?")):
+    if not (session.can_prompt_at_terminal and session.prompts.confirm(f"{how} Have you revoked it?")):
         raise session.operations.error(
             InteractionRequiredError,
             f"an old value may still be valid. {how}",

@@ -1,6 +1,6 @@
 """Revoke the old values of an entry at their issuer, or have a person do it and confirm it.
 
-`revoke` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
+`revoke_hint` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....cli.output import format_sentence
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import format_command_argument
-from ....cli.secrets.team_changes import find_other_copies
+from ....cli.secrets.team_changes import get_team_copy_updater
 from ....detection.tokens import find_tokens
 from ....errors import ConflictError, FactoryWagerError
 from ....model import Secret
@@ -148,7 +148,7 @@ class _TokenRevoker:
                     self._outcomes[each.credential] = self._send(each, what, yes=self._yes and not is_ambiguous)
                     revoked += [Secret(each.credential)] if self._outcomes[each.credential] else []
             valid = [each.credential for each in issued if not self._outcomes[each.credential]]
-            self.how += [*(token.revoke for each in valid for token, _ in find_tokens(each)), *others]
+            self.how += [*(token.revoke_hint for each in valid for token, _ in find_tokens(each)), *others]
             is_done = not valid and not others
         finally:
             if is_done and not self._session.dry_run:
@@ -169,7 +169,7 @@ class _TokenRevoker:
             self.notes.append(f"Would send {what} to {issued.at} for {issuer} to revoke.")
             return True
         question = f"{side_effect} Send {what} to {issued.at} so that {issuer} revokes it?".lstrip()
-        if not yes and not (session.at_terminal and session.prompts.confirm(question)):
+        if not yes and not (session.can_prompt_at_terminal and session.prompts.confirm(question)):
             return False
         if holders := self._find_holders(issued.credential):
             self.holders |= dict.fromkeys(holders)
@@ -190,10 +190,10 @@ class _TokenRevoker:
         """The entries that use a token now, also in the team file."""
         session = self._session
         found = list(map(str, session.run(revocation.find_holders(session.operations, self._ref, credential))))
-        if (other := find_other_copies(session)) is not None:
-            with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
+        if (other := get_team_copy_updater(session)) is not None:
+            with suppress(FactoryWagerError):  # `revoke_hint` and `rotate` have warned that it cannot be read
                 holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
-                found += [f"{ref} in {other.place}" for ref in holders]
+                found += [f"{ref} in {other.other_store_label}" for ref in holders]
         return found
 
 

@@ -36,10 +36,10 @@ from ....cli.secrets.naming import (
     format_command_argument,
     list_declarations,
     resolve_for_changing,
-    select_service,
+    select_writable_service,
 )
 from ....cli.secrets.remaining_values import warn_if_hidden, warn_if_unused
-from ....cli.secrets.team_changes import choose_session, find_other_copies
+from ....cli.secrets.team_changes import choose_session, get_team_copy_updater
 from ....cli.session import Session
 from ....cli.terminal.secret_input import read_secret
 from ....cli.times import parse_duration_option
@@ -136,13 +136,13 @@ class Options(DryRunOptions, ReadingOptions):
             if not self.leaked:
                 raise ArgumentValueError("--all requires --leaked", hint="to rotate on a schedule, use --due")
             last = ("resume",) if self.resume else ("force",)
-            self.reject_other_options("--all", besides=("leaked", "yes", "dry_run", "profile", "reason", *last))
+            self.reject_other_options("--all", allowed=("leaked", "yes", "dry_run", "profile", "reason", *last))
             return
         if self.yes:
             raise ArgumentValueError("--yes requires --leaked --all")
         for verb in _VERBS:
             if getattr(self, verb):
-                self.reject_other_options(_format_flag(verb), besides=allowed_options[verb])
+                self.reject_other_options(_format_flag(verb), allowed=allowed_options[verb])
                 return
         if self.name is None:
             raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_format_flag, _VERBS))}")
@@ -195,7 +195,7 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
 
 def _update_copies(session: Session) -> AbstractContextManager[None]:
     """In a team project, the values that change in this block also reach their copies."""
-    other = None if session.dry_run else find_other_copies(session)
+    other = None if session.dry_run else get_team_copy_updater(session)
     return nullcontext() if other is None else other.mirror_changes()
 
 
@@ -276,7 +276,7 @@ def _detect_driver(session: Session, ref: Ref) -> tuple[str | None, dict[str, st
     driver = detect_driver(session.run(session.operations.require(ref)))
     if driver is None and ref.name == standard_names.JWT_KEY:
         return "generated", {}
-    if driver is None and ref.name in (standard_names.DATABASE[3], standard_names.MIGRATED_DATABASE[3]):
+    if driver is None and ref.name in (standard_names.DATABASE_ENTRIES[3], standard_names.MIGRATED_DATABASE_ENTRIES[3]):
         with suppress(NotFoundError):
             return "postgresql", {
                 "url": session.run(database.load(session.operations, ref.service)).url_without_password()
@@ -310,7 +310,7 @@ def _group_options(pairs: Sequence[tuple[str, str]]) -> dict[str, Any]:
 def _manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
     selected_services = (
-        [select_service(session, each) for each in session.services] if options.undo else session.services
+        [select_writable_service(session, each) for each in session.services] if options.undo else session.services
     )
     services = {*selected_services, session.shared_service}
     names = None if options.name is None else {options.name, resolve_for_changing(session, options.name).name}
@@ -325,7 +325,7 @@ def _manage_existing(session: Session, options: Options, rotations: Rotations) -
     if options.resume:
         from .due import resume_rotations
 
-        found = [journal for journal in found if journal.unfinished]
+        found = [journal for journal in found if journal.is_unfinished]
         if options.dry_run or not found:
             note = f"Would resume {format_count(len(found), 'rotation')}." if found else "No rotations to resume."
             return build_rotations_result(session, found, note)

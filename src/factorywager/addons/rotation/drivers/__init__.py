@@ -13,7 +13,7 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from ....detection.tokens import GENERAL, identify_token_in_buffer
+from ....detection.tokens import GENERIC_TOKENS, identify_token_in_buffer
 from ....errors import ArgumentValueError, CorruptError
 from ....flow import Flow
 from ....matching.logins import find_logins
@@ -75,7 +75,7 @@ def detect_driver(value: Secret) -> str | None:
                     return name
     with value.bytes as view:
         token = identify_token_in_buffer(view)
-    return None if token is None or token in GENERAL else "by-hand"
+    return None if token is None or token in GENERIC_TOKENS else "by-hand"
 
 
 def names() -> tuple[str, ...]:

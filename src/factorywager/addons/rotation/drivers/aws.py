@@ -36,7 +36,7 @@ from ....stores.aws.identity import AwsAccess, find_region, read_aws_config
 from ....stores.aws.responses import extract_value, is_absent
 from ....stores.aws.session import AwsSession
 from ....stores.aws.signature import AwsCredentials
-from ....stores.aws.stored_key import HINT, StoredKey, parse_stored_key
+from ....stores.aws.stored_key import KEY_FORMAT_HINT, StoredKey, parse_stored_key
 from ....system.http import HttpClient
 from ..driver import Facts, Means
 from ..embedded_secret import MEMBER_OPTION, extract_secret, replace_credentials
@@ -88,7 +88,7 @@ class AccessKeyDriver(Generated):
         self._configured = read_aws_config(environment, ("region", "endpoint", "ca_bundle"))
         self._region = find_region(environment) or str(self._configured.profile.get("region") or "")
         ca_bundle = environment.get("AWS_CA_BUNDLE") or self._configured.profile.get("ca_bundle")
-        self._forms = FormClient(HttpClient(authorities=ca_bundle))
+        self._forms = FormClient(HttpClient(ca_certs=ca_bundle))
         self._clock_skew = 0.0  # seconds by which this machine's clock is ahead of AWS's
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
@@ -96,7 +96,8 @@ class AccessKeyDriver(Generated):
         stored_key, text = parse_stored_key(old), Secret(old.bytes).reveal()
         if stored_key.secret not in text:
             raise CorruptError(
-                "cannot replace the access key because it contains escape sequences in the stored value", hint=HINT
+                "cannot replace the access key because it contains escape sequences in the stored value",
+                hint=KEY_FORMAT_HINT,
             )
         user = yield from self._find_user(stored_key)
         yield from self._remove_lost(stored_key, user, int(identity.partition("-")[0]) // 10**9)
@@ -187,7 +188,7 @@ class AccessKeyDriver(Generated):
         url, region = self._find_endpoint(service, stored_key.region or self._region)
         access = AwsAccess(AwsCredentials(stored_key.key, stored_key.secret, None), region, service, url)
         deadline = Deadline(self._means.operations.timeout)
-        answer = yield from self._forms.request(access, params, deadline, repeats=False)
+        answer = yield from self._forms.request(access, params, deadline, is_idempotent=False)
         self._clock_skew = time.time() - answer.body["now"]
         return answer.status, answer.body["text"]
 

@@ -72,7 +72,7 @@ class ManualDriver:
         with value.bytes as view:
             token = identify_token_in_buffer(view)
         page = self._means.options.get("page")
-        how = token.revoke if token else f"Revoke it at {page}." if page else "Revoke it with its issuer."
+        how = token.revoke_hint if token else f"Revoke it at {page}." if page else "Revoke it with its issuer."
         raise InteractionRequiredError(
             f"the value that is no longer needed is still valid. {how}",
             hint=f"after revoking it, run `fw rotate --resume {format_ref_arguments(self._means.ref)}` to verify "

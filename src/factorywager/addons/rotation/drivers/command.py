@@ -129,7 +129,9 @@ class CommandDriver(Generated):
             key: Secret(value.bytes).reveal() if isinstance(value, Secret) else value for key, value in given.items()
         }
         deadline = Deadline(self._means.operations.timeout)
-        finished = yield from self._programs.run([*self._argv, verb], deadline, given=json.dumps(document).encode())
+        finished = yield from self._programs.run(
+            [*self._argv, verb], deadline, stdin_data=json.dumps(document).encode()
+        )
         return finished.status, finished.output.removesuffix(b"\n").removesuffix(b"\r")
 
     def _unknown_state_error(self, verb: str, status: int) -> PlatformError:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
-from ....cli.schemas import Moment, Schema
+from ....cli.schemas import Schema, Timestamp
 
 _CLEAN: Final = "no copy was found, and every requested path was searched for every secret"
 
@@ -116,8 +116,8 @@ class Replaced(TypedDict):
     service: str
     name: str
     where: Annotated[str, Schema(description="where the leak was found, or who reported it")]
-    found: Moment
-    changed: Annotated[Moment | None, Schema(description="when the secret last changed; null if unknown or deleted")]
+    found: Timestamp
+    changed: Annotated[Timestamp | None, Schema(description="when the secret last changed; null if unknown or deleted")]
     revoked: Annotated[bool, Schema(description="whether the leaked value has been revoked")]
 
 
@@ -133,7 +133,7 @@ class Plan(TypedDict):
     exclude: list[str]
     fwignore: bool
     gitignore: bool
-    since: Moment | None
+    since: Timestamp | None
     largest: int | None
 
 
@@ -141,7 +141,7 @@ class Proof(TypedDict):
     """A report of `prove`."""
 
     format: Literal[3]
-    made: Moment
+    made: Timestamp
     version: str
     host: str
     system: Annotated[str, Schema(description="operating system, release and CPU architecture")]

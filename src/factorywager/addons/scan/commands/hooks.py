@@ -48,7 +48,7 @@ def install(session: Session, options: Options) -> Result[Any]:
     """Write the hooks, with the options of `FORWARDED_OPTIONS` that were chosen beside ``--install-hook``."""
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
-    verb = options.tense("installed", "install").capitalize()
+    verb = options.past_or_would("installed", "install").capitalize()
     notes = [f"{verb} git hooks that scan every commit and push ({names}) in {Path(done.paths[0]).parent}."]
     notes += [f"{path}: another hook exists and was not changed; {hint}" for path, hint in done.left]
     if done.shared is not None:

@@ -19,7 +19,7 @@ from ....cli.options import flag, option
 from ....cli.output import BOLD, STDOUT, colorize, fit_line
 from ....cli.results import Result
 from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from ....cli.terminal import progress as line
 from ....errors import ArgumentValueError
 from ....model import __version__
@@ -103,12 +103,12 @@ def _dry_run_notes(session: Session, options: Options) -> list[str]:
 def _exit_status(report_data: dict[str, Any]) -> int:
     if report_data["scan"]["found"]:
         return EXIT_FOUND
-    return 0 if report_data["clean"] and "Inconclusive" not in page.verdict(report_data) else EXIT_UNSEARCHED
+    return 0 if report_data["clean"] and "Inconclusive" not in page.verdict(report_data) else EXIT_SCAN_INCOMPLETE
 
 
 def _public_key(session: Session, options: Options) -> Result[Proof]:
     options.reject_other_options("--public-key")
-    signer = session.run(signing.obtain(session.get_cached(open_main_store)))
+    signer = session.run(signing.get_or_create(session.get_cached(open_main_store)))
     try:
         key = signer.public
     finally:
@@ -119,7 +119,7 @@ def _public_key(session: Session, options: Options) -> Result[Proof]:
 
 
 def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
-    options.reject_other_options("--verify", besides=["key"])
+    options.reject_other_options("--verify", allowed=["key"])
     sealed = session.run(sealing.read(path))
     if options.key is None:
         session.run(sealing.verify(session.get_cached(open_main_store), sealed))

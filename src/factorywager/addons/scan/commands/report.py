@@ -9,7 +9,7 @@ from ....cli.results import Table
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_manifest, format_command_argument
 from ....model.plurals import format_count, join_first
-from ....model.settings import FORWARDED
+from ....model.settings import FORWARDED_STORE
 from ....model.shell import quote_argument
 from ....system.files.descriptor import BLOCKED_BY_MACOS
 from ..document import append_gaps, coverage, describe_places, describe_reason
@@ -154,7 +154,7 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
     seen: set[tuple[Ref, str]] = set()
     replaced: set[tuple[Ref, str]] = set()
     ends: set[tuple[str, str]] = set()
-    main = session.get_cached(open_main_store).name if report.findings and session.store == FORWARDED else ""
+    main = session.get_cached(open_main_store).name if report.findings and session.store == FORWARDED_STORE else ""
     for finding in report.findings:
         entries = [(ref, source or main) for ref, _, source in finding.list_entries()]
         if finding.is_replaced:

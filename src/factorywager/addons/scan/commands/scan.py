@@ -24,12 +24,12 @@ from ....cli.project import current
 from ....cli.results import Result
 from ....cli.secrets.naming import match_name
 from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_UNSEARCHED
+from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from ....cli.terminal import progress as line
 from ....cli.times import parse_past_time
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
-from ....model.settings import FORWARDED
+from ....model.settings import FORWARDED_STORE
 from ....operations import leaks
 from .. import baseline, document
 from ..files import FileLimits
@@ -153,7 +153,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     with line.make_scan_progress(session.output) as on_progress:
         report = session.run(search(session.get_cached(open_main_store), wanted, on_progress))
     is_partial = _is_partial(report, options)
-    status = EXIT_FOUND if report.findings else EXIT_UNSEARCHED if is_partial else 0
+    status = EXIT_FOUND if report.findings else EXIT_SCAN_INCOMPLETE if is_partial else 0
     answer: str | None = None
     notes: list[str] = []
     if not (options.sarif or options.json):
@@ -175,7 +175,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
             )
         if not options.dry_run:
             session.run(baseline.write(options.write_baseline, report))
-        wrote = options.tense("wrote", "write").capitalize()
+        wrote = options.past_or_would("wrote", "write").capitalize()
         notes.append(
             f"{wrote} baseline {options.write_baseline} with {format_count(len(report.findings), 'accepted finding')}."
         )
@@ -189,7 +189,7 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     return Result(
         lambda: cast("Scanned", document.build_document(report)),
         table=build_findings_table(session, report) if report.findings else None,
-        answer=answer,
+        summary=answer,
         note=notes,
         status=status,
     )
@@ -217,7 +217,7 @@ def _is_partial(report: ScanReport, options: Options) -> bool:
 def _mark_leaks_due(session: Session, report: ScanReport) -> list[str]:
     """Record what a manifest wants replaced as soon as others may have seen it."""
     found = find_leaked_entries(report.findings)
-    if not found or session.store == FORWARDED:
+    if not found or session.store == FORWARDED_STORE:
         return []
     from ...rotation.schedule import find_due_on_leak
 

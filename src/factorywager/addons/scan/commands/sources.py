@@ -5,10 +5,10 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
-from ....model.settings import FORWARDED
+from ....model.settings import FORWARDED_STORE
 from ....project.exclusions import FWIGNORE, GITIGNORE
 from ....project.location import get_current_directory
-from ....stores.forwarded.own_store import find_own_store
+from ....stores.forwarded.own_store import find_local_store
 from ....stores.registry import list_other_local_stores
 from ....system.repositories import find_worktree_root
 from ..other_values import OtherStore
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 def open_main_store(session: Session) -> Operations:
     """Open the store for the keys of baselines and reports: under `fw project ssh`, this machine's own, if any."""
-    own_store = find_own_store(session.settings)
+    own_store = find_local_store(session.settings)
     return session.operations if own_store is None else session.open_store(own_store)
 
 
@@ -32,8 +32,8 @@ def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None
     """Add this user's other stores, and the projects of the current directory and of what is scanned."""
     opened, main = session.get_cached(lambda _: ExitStack()), session.get_cached(open_main_store)
     if main is not session.operations:
-        found.stores[FORWARDED] = OtherStore(FORWARDED, session.operations)
-    if session.settings.named_store in (None, FORWARDED):
+        found.stores[FORWARDED_STORE] = OtherStore(FORWARDED_STORE, session.operations)
+    if session.settings.named_store in (None, FORWARDED_STORE):
         for name in list_other_local_stores((yield from main.serving(main.terms())).name):
             found.stores[name] = OtherStore(name, opened.enter_context(closing(session.open_store(name))))
     is_git = scope.stage is not None

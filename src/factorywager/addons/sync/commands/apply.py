@@ -50,7 +50,7 @@ class Options(SyncOptions):
 
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
     seal, consent = (None, options.consent) if options.plan is None else _read_saved_plan(options.plan, options.timeout)
-    asks = session.at_terminal and not options.yes and seal is None
+    asks = session.can_prompt_at_terminal and not options.yes and seal is None
 
     def agree(plan: ChangePlan) -> None:
         for line in list_notes(plan):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import DryRun, Moment, Schema
+from ....cli.schemas import DryRun, Schema, Timestamp
 from ..one_way import Verdict
 
 
@@ -47,7 +47,7 @@ class SyncPlanned(TypedDict):
 
 
 class SyncRun(TypedDict):
-    begun: Moment
+    begun: Timestamp
     entries: int
     interrupted: bool
 
@@ -65,7 +65,7 @@ class SyncStatus(TypedDict):
 
 class SyncUndone(TypedDict):
     pairing: str
-    begun: Annotated[Moment, Schema(description="start time of the sync that was undone")]
+    begun: Annotated[Timestamp, Schema(description="start time of the sync that was undone")]
     restored: Annotated[list[str], Schema(description="secrets restored to their previous value")]
     left: Annotated[list[str], Schema(description="secrets skipped because they changed after the sync")]
     dry_run: DryRun

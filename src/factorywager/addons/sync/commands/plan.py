@@ -37,7 +37,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
             write_atomically(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
         notes = [*list_notes(plan)]
         if options.save is not None:
-            notes.append(f"{options.tense('wrote', 'write').capitalize()} {options.save}.")
+            notes.append(f"{options.past_or_would('wrote', 'write').capitalize()} {options.save}.")
         elif not document["changes"]:
             notes.append("Already in sync.")
         return Result(

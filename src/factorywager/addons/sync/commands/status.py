@@ -44,7 +44,7 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
                     {
                         "begun": format_iso_seconds(each.begun),
                         "entries": len(each.items),
-                        "interrupted": each.unfinished,
+                        "interrupted": each.is_unfinished,
                     }
                     for each in runs
                 ],

@@ -62,5 +62,5 @@ def run(session: Session, options: Options) -> Result[SyncPlanned | SyncUndone |
 def _narrow_options(options: Options, options_class: type[O], mode: str) -> O:
     """Return the options of one mode, and reject those that it does not take."""
     names = [field.name for field in options_class.FIELDS]
-    options.reject_other_options(mode, besides=names)
+    options.reject_other_options(mode, allowed=names)
     return options_class(**{name: getattr(options, name) for name in names})

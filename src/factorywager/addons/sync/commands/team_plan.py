@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....cli.project import current
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref
-from ....model.ref import entry_name
+from ....model.ref import variable_to_entry_name
 from ....model.shell import quote_argument
-from ....project.dotenv.lines import name_shadowed_entry
+from ....project.dotenv.lines import get_shadowed_entry_name
 from ....project.team_copies import EntryPair, TeamCopies
-from ....stores.team.file import FILE, STORE
+from ....stores.team.file import STORE, TEAM_FILE_NAME
 from ..merging import EntryChange
 from ..one_way import Transfer, Verdict
 from ..remote import SyncRemote, read_remotes
@@ -101,7 +101,7 @@ class TeamPlanner:
             verdict = self._transfer.judge_change(change, is_override=pair in overrides)
             if verdict == "protected":
                 verdict = self._judge_protected(pair, change)
-            elif not pair.has_one_name or change.name in plan.twins or pair.name in plan.twins.values():
+            elif not pair.has_matching_names or change.name in plan.twins or pair.name in plan.twins.values():
                 verdict = "ambiguous"
             yield PlannedSecret(pair, syncer, change, verdict)
 
@@ -117,7 +117,7 @@ class TeamPlanner:
         name = secret.pair.name
         if name in self._manifest.declarations or secret.verdict == "deleted":
             return True
-        if self._transfer.choose_action(secret.verdict) and not name.endswith(name_shadowed_entry("")):
+        if self._transfer.choose_action(secret.verdict) and not name.endswith(get_shadowed_entry_name("")):
             self.undeclared.append(name)
         return False
 
@@ -127,7 +127,7 @@ class TeamPlanner:
             return name
         if declared is None:
             for label, each in found.items():
-                if entry_name(name) in (entry_name(label), each.change.name):
+                if variable_to_entry_name(name) in (variable_to_entry_name(label), each.change.name):
                     return label
         elif not self._copies.list_pairs(declared):
             raise ArgumentValueError(
@@ -135,7 +135,8 @@ class TeamPlanner:
                 hint=f"run `fw project explain {name}` to see where it comes from",
             )
         raise NotFoundError(
-            f"{name} is neither in your store nor in {FILE}", hint="run `fw list` to see the project's secrets"
+            f"{name} is neither in your store nor in {TEAM_FILE_NAME}",
+            hint="run `fw list` to see the project's secrets",
         )
 
     def _explain_skip(self, secret: PlannedSecret) -> str | None:
@@ -154,7 +155,7 @@ class TeamPlanner:
                 return f"you deleted it; to delete it for the team, run `{push} --prune`; to restore it, run `{pull}`"
             return f"the team deleted it; to delete your copy, run `{pull} --prune`"
         return {
-            "missing": f"it is not in {'your store' if is_push else FILE}",
+            "missing": f"it is not in {'your store' if is_push else TEAM_FILE_NAME}",
             "behind": f"the team has a newer value; run `{pull}`"
             if is_push
             else f"you changed it; to share it, run `{push}`; to discard it, run {keep_theirs}",
@@ -192,5 +193,9 @@ def _list_remotes(manifest: Manifest, copies: TeamCopies) -> list[SyncRemote]:
             for each in read_remotes(manifest, here).values()
             if (each.store, each.there, each.prefix) == (STORE, there, "")
         )
-        remotes.append(next(declared, SyncRemote(FILE, f"{manifest.project}/{FILE}/{there}", STORE, here, there)))
+        remotes.append(
+            next(
+                declared, SyncRemote(TEAM_FILE_NAME, f"{manifest.project}/{TEAM_FILE_NAME}/{there}", STORE, here, there)
+            )
+        )
     return remotes

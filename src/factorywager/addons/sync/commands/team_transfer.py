@@ -13,11 +13,11 @@ from ....cli.results import Result, Table
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
-from ....model.ref import describe_store, entry_name
+from ....model.ref import describe_store, variable_to_entry_name
 from ....project.team_file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
-from ....stores.team.file import FILE, STORE
+from ....stores.team.file import STORE, TEAM_FILE_NAME
 from ..one_way import Transfer
 from ..syncer import Syncer
 from .common import confirm_changes
@@ -37,12 +37,12 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     """Copy the project's secrets to or from the team file."""
     _check_request(session, options, transfer)
     session.purpose = f"team {transfer.verb}"
-    target = FILE if transfer.is_push else describe_store(session.store)
+    target = TEAM_FILE_NAME if transfer.is_push else describe_store(session.store)
     with ExitStack() as resources:
         planner = TeamPlanner(session, transfer, resources)
         secrets = planner.plan_secrets(options.names)
         writes = [each for each in secrets if transfer.choose_action(each.verdict)]
-        asks = bool(writes) and session.at_terminal and not (options.yes or options.dry_run)
+        asks = bool(writes) and session.can_prompt_at_terminal and not (options.yes or options.dry_run)
         if asks:
             _confirm_plan(session, transfer, writes)
         elif writes and not (options.names or options.dry_run):
@@ -94,17 +94,22 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         )
     project = current.project(session)
     if not os.path.lexists(storage.find("")):
-        raise NotFoundError(f"this project has no {FILE}", hint="run `fw team init YOUR_NAME` to create it")
+        raise NotFoundError(f"this project has no {TEAM_FILE_NAME}", hint="run `fw team init YOUR_NAME` to create it")
     if not project.manifest.reads_team:
-        raise ArgumentValueError(f"the manifest does not use {FILE}", hint=MANUAL_SETUP_HINT)
+        raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
 
 
 def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
     """Ask the user. The manifest may not be trusted, so show the service and any entry that has a different name."""
     services = ", ".join(dict.fromkeys(each.pair.own.service for each in writes))
-    route = f"from {services} to {FILE}" if transfer.is_push else f"from {FILE} to {services}"
+    route = f"from {services} to {TEAM_FILE_NAME}" if transfer.is_push else f"from {TEAM_FILE_NAME} to {services}"
     rows = [
-        (verdict, name if entry_name(name) == entry_name(own.name) else f"{name} (stored as {own.name})")
+        (
+            verdict,
+            name
+            if variable_to_entry_name(name) == variable_to_entry_name(own.name)
+            else f"{name} (stored as {own.name})",
+        )
         for verdict, (name, own, _) in ((each.verdict, each.pair) for each in writes)
     ]
     confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')} {route}?")
@@ -114,7 +119,7 @@ def _check_unattended(session: Session, transfer: Transfer, writes: Sequence[Pla
     """Check a plan that the user has neither seen nor listed, so that the manifest alone has chosen its secrets."""
     if transfer.is_push and not yes:
         raise ArgumentValueError(
-            f"this would push {', '.join(each.pair.name for each in writes)} to {FILE}",
+            f"this would push {', '.join(each.pair.name for each in writes)} to {TEAM_FILE_NAME}",
             hint="pass the names, or add --yes to confirm",
         )
     try:
@@ -162,7 +167,7 @@ def _summarize(
     else:
         yield f"{verb.capitalize()}ed {format_count(count, 'change')} to {target}."
         if transfer.is_push:
-            yield f"Commit {FILE} and any change to the manifest, then run `git push`."
+            yield f"Commit {TEAM_FILE_NAME} and any change to the manifest, then run `git push`."
     if undeclared:
         yield f"Not declared in the manifest: {', '.join(undeclared)}. To {verb} one, pass its name."
     if not transfer.is_named and (others := _list_other_places(session, is_push=transfer.is_push)):

@@ -73,7 +73,9 @@ def _sync_once(session: Session, options: Options) -> None:
             if done and options.json:
                 from json import dumps
 
-                session.output.line(dumps(build_plan_document(session, syncs, outcome.plan, done, outcome.failed)))
+                session.output.write_line(
+                    dumps(build_plan_document(session, syncs, outcome.plan, done, outcome.failed))
+                )
     except StoreError as error:
         session.output.warning(f"{error}; will retry")
         return

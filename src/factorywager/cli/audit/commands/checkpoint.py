@@ -30,7 +30,8 @@ class Options(DryRunOptions):
     git: str | None = option(
         "--git",
         "DIRECTORY",
-        f"commit the checkpoint to {checkpoint_storage.REF} in this repository, leaving files and branches unchanged",
+        f"commit the checkpoint to {checkpoint_storage.CHECKPOINT_GIT_REF} in this repository, leaving files and "
+        f"branches unchanged",
     )
     openbao: str | None = option(
         "--openbao",
@@ -53,7 +54,7 @@ def run(session: Session, options: Options) -> Result[None]:
         tree = pruning.build_tree(log.directory, seed)
         if options.dry_run:  # the first one stores the key that signs
             return Result(note=f"Would create a checkpoint of {tree.size:,} records.")
-        note = session.run(checkpoints.make(log.key_store, log.state.log, tree))
+        note = session.run(checkpoints.create_checkpoint(log.key_store, log.state.log_id, tree))
         notes = []
         if options.openbao is not None:
             _keep_in_openbao(session, log.key_store, options.openbao, note)
@@ -65,7 +66,8 @@ def run(session: Session, options: Options) -> Result[None]:
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
-            f"Committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.REF}` to share it."
+            f"Committed the checkpoint as {commit[:12]}; run `git push REMOTE {checkpoint_storage.CHECKPOINT_GIT_REF}` "
+            f"to share it."
         )
     if options.output is not None:
         write_atomically(options.output, note.encode(), 0o644)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, TypedDict
 
-from ...schemas import DryRun, Moment, Schema
+from ...schemas import DryRun, Schema, Timestamp
 
 
 class AuditState(TypedDict):
@@ -23,7 +23,7 @@ class AuditRecord(TypedDict):
     """One record of the audit log."""
 
     number: int
-    time: Moment
+    time: Timestamp
     operation: str
     store: str | None
     service: str | None
@@ -47,11 +47,11 @@ class AuditPruned(TypedDict):
     dry_run: DryRun
 
 
-class AuditRemark(TypedDict):
+class AuditFinding(TypedDict):
     """A record that a person should look at."""
 
     why: str
-    time: Moment
+    time: Timestamp
     number: int
     operation: str
     service: str

@@ -14,7 +14,7 @@ from ....flow import Deadline
 from ....middleware.audit.format.collectors import FORMATTERS
 from ....middleware.audit.format.event import AuditEvent
 from ....middleware.audit.reading import METADATA_OPS, LogReader
-from ....middleware.audit.writing import STORE
+from ....middleware.audit.writing import ERROR_STORE_NAME
 from ....model.stored_format import StoredFormat
 from ....system.files.reading import FileKind, read_user_file
 from ....system.files.writing import write_atomically
@@ -45,16 +45,16 @@ def run(session: Session, options: Options) -> Result[None]:
             "--json cannot be combined with an export format", hint="remove --json, or run `fw audit show --json`"
         )
     opened, seed = find_log_and_seed(session)
-    log = opened.state.log
-    start = number = 0 if options.cursor is None else _position(options.cursor, log, options.timeout)
+    log = opened.state.log_id
+    start = number = 0 if options.cursor is None else _read_cursor(options.cursor, log, options.timeout)
     if start > opened.state.step.number:
         raise CorruptError(
             f"the cursor is at record {start:,}, but the log has only {opened.state.step.number:,} records",
             hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
-            store=STORE,
+            store=ERROR_STORE_NAME,
         )
     formatter, host = FORMATTERS[options.form], gethostname()
-    for entry in LogReader(opened.directory, seed).since(start):
+    for entry in LogReader(opened.directory, seed).iter_from(start):
         if start and number == start < entry.record.number:
             session.output.warning(
                 f"{entry.record.number - start:,} records were removed before they could be exported"
@@ -67,7 +67,7 @@ def run(session: Session, options: Options) -> Result[None]:
     return Result()
 
 
-def _position(path: str, log: str, timeout: float) -> int:
+def _read_cursor(path: str, log: str, timeout: float) -> int:
     """The number of the record to begin with.
 
     Raises:

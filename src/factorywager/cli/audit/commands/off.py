@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from ...options import DryRunOptions
 from ...results import Result
 from ...session import Session
-from .on import document
+from .on import build_state_document
 
 if TYPE_CHECKING:
     from .documents import AuditState
@@ -27,8 +27,11 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     state = session.run(turn_off(dry_run=options.dry_run))
     if state is None:
         before = read_log_state(get_log_directory())
-        return Result(before and (lambda: document(before, get_log_directory())), note="Audit logging is already off.")
+        return Result(
+            before and (lambda: build_state_document(before, get_log_directory())), note="Audit logging is already off."
+        )
     return Result(
-        lambda: document(state, get_log_directory()),
-        note=f"{options.tense('turned', 'turn').capitalize()} off audit logging after {state.step.number:,} records.",
+        lambda: build_state_document(state, get_log_directory()),
+        note=f"{options.past_or_would('turned', 'turn').capitalize()} off audit logging "
+        f"after {state.step.number:,} records.",
     )

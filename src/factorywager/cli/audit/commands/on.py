@@ -35,15 +35,15 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     flags = sum((switch for switch, is_set in chosen.items() if is_set), 0)
     state = session.run(turn_on(session.operations, flags))
     path = get_log_directory()
-    verb = options.tense("turned on", "turn on").capitalize()
+    verb = options.past_or_would("turned on", "turn on").capitalize()
     note = (
         f"{verb} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}). View it with "
         "`fw audit show`."
     )
-    return Result(lambda: document(state, path), note=note)
+    return Result(lambda: build_state_document(state, path), note=note)
 
 
-def document(state: LogState, path: str) -> AuditState:
+def build_state_document(state: LogState, path: str) -> AuditState:
     return {
         "path": path,
         "on": bool(state.flags & ON),

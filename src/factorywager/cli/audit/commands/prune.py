@@ -33,9 +33,9 @@ def run(session: Session, options: Options) -> Result[AuditPruned]:
         name for name in pruning.compress_segments(log.directory, dry_run=options.dry_run) if name not in files
     ]
     what = ", ".join(files) or "nothing: no log file is that old"
-    notes = [f"{options.tense('removed', 'remove').capitalize()} {what}."]
+    notes = [f"{options.past_or_would('removed', 'remove').capitalize()} {what}."]
     if compressed:
-        notes.append(f"{options.tense('compressed', 'compress').capitalize()} {', '.join(compressed)}.")
+        notes.append(f"{options.past_or_would('compressed', 'compress').capitalize()} {', '.join(compressed)}.")
     return Result(
         lambda: {
             "removed": files,

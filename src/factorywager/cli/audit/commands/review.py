@@ -19,10 +19,10 @@ from ...output import STDOUT
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..display import is_own_read, label_entries
+from ..display import is_audit_key_read, label_entries
 
 if TYPE_CHECKING:
-    from .documents import AuditRemark
+    from .documents import AuditFinding
 
 _WEEK: Final = 7 * 86_400
 
@@ -40,9 +40,9 @@ class Options(CommonOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
+def run(session: Session, options: Options) -> Result[list[AuditFinding]]:
     since = time() - _WEEK if options.since is None else options.since
-    events = ((event, trusted) for event, trusted in read_events(session) if not (trusted and is_own_read(event)))
+    events = ((event, trusted) for event, trusted in read_events(session) if not (trusted and is_audit_key_read(event)))
     found = [
         (remark.reason.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
         for remark in find_unusual_events(events, since)
@@ -52,7 +52,7 @@ def run(session: Session, options: Options) -> Result[list[AuditRemark]]:
             _LABELS.get(reason, reason),
             format_local(timestamp),
             event.record.op,
-            escape_text(label_entries(session, event) if os.isatty(STDOUT) else event.entries),
+            escape_text(label_entries(session, event) if os.isatty(STDOUT) else event.entries_label),
             event.outcome,
             escape_text(event.program),
         )

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from .documents import AuditRecord
 
 _CHANGING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)
-_PAUSE: Final = 0.2  # seconds between two polls for new records
+_POLL_INTERVAL: Final = 0.2  # seconds between two polls for new records
 _RECORD_FIELDS: Final = frozenset({"n", "t", "op", "who", "code"})  # of the one that describes a process
 
 
@@ -100,14 +100,14 @@ def _follow(session: Session, options: Options) -> NoReturn:
     """Print each new record that the options ask for, until the user or the reader of stdout ends it."""
     from json import dumps
 
-    for event, trusted in follow_events(session, partial(sleep, _PAUSE)):
+    for event, trusted in follow_events(session, partial(sleep, _POLL_INTERVAL)):
         if _matches(session, event, options) and not _is_hidden(options, event, trusted):
             row = (
                 dumps(_document(event, trusted))
                 if options.json
                 else "  ".join(filter(None, _row(session, options, event, trusted)))
             )
-            session.output.line(escape_text(row))
+            session.output.write_line(escape_text(row))
     raise AssertionError("a log has no end")
 
 
@@ -121,12 +121,12 @@ def _is_hidden(options: Options, event: AuditEvent, trusted: bool) -> bool:
 
 def _row(session: Session, options: Options, event: AuditEvent, trusted: bool) -> tuple[str, ...]:
     program = f"{event.program} {event.purpose}".rstrip()
-    time = format_local(_moment(event), seconds=True)
+    time = format_local(_get_event_time(event), seconds=True)
     return (
         "" if trusted else "!",
         time.removeprefix(f"{date.today()} ") if _is_for_person(options) else time,
         event.record.op,
-        label_entries(session, event, options.pattern) if _is_for_person(options) else event.entries,
+        label_entries(session, event, options.pattern) if _is_for_person(options) else event.entries_label,
         event.outcome,
         f"{program} ({event.reason})" if event.reason else program,
     )
@@ -158,7 +158,7 @@ def _programs(event: AuditEvent) -> set[str]:
     return {program, event.purpose, *event.who.get("parents", ())}
 
 
-def _moment(event: AuditEvent) -> datetime:
+def _get_event_time(event: AuditEvent) -> datetime:
     return datetime.fromtimestamp(event.record.time / 1e6, UTC)
 
 
@@ -166,7 +166,7 @@ def _document(event: AuditEvent, trusted: bool) -> AuditRecord:
     members = event.record.members
     return {
         "number": event.record.number,
-        "time": format_iso(_moment(event)),
+        "time": format_iso(_get_event_time(event)),
         "operation": event.record.op,
         "store": members.get("store"),
         "service": event.service or None,

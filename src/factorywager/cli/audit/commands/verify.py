@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
 from ....middleware.audit import checkpoint_storage, checkpoints, pruning
 from ....middleware.audit.switching import read_seed
-from ....middleware.audit.verifying import accept, verify
+from ....middleware.audit.verifying import accept_faults, verify
 from ....model.plurals import format_count
-from ....model.ref import AUDIT, describe_store
+from ....model.ref import AUDIT_SERVICE, describe_store
 from ....records import signing
 from ...audit_log import OpenedLog, describe_verdict, find_log
 from ...options import CommonOptions, flag, option
@@ -51,7 +51,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
         _check_log_never_existed(session)
         raise
     try:
-        check = accept if options.accept else verify
+        check = accept_faults if options.accept else verify
         verdict = session.run(check(log.key_store, log.directory, log.state))
         compared = []
         if options.checkpoint is not None:
@@ -81,7 +81,7 @@ def _check_log_never_existed(session: Session) -> None:
     Raises:
         CorruptError: the store has the key of a log that is not there.
     """
-    if session.run(session.operations.internally("the log that is missing").list(AUDIT)):
+    if session.run(session.operations.internally("the log that is missing").list(AUDIT_SERVICE)):
         raise CorruptError(
             f"the whole audit log is missing, but its key is still in {describe_store(session.store)}",
             hint="run `fw audit on` to start a new log",
@@ -91,7 +91,7 @@ def _check_log_never_existed(session: Session) -> None:
 
 def _read_openbao_checkpoints(session: Session, log: OpenedLog, verdict: LogVerdict) -> list[SignedCheckpoint]:
     """This log's checkpoints in OpenBao; if it does not return them, the verdict contains the reason."""
-    path = session.run(checkpoint_storage.find_openbao_path(log.key_store, log.state.log))
+    path = session.run(checkpoint_storage.find_openbao_path(log.key_store, log.state.log_id))
     if path is None:
         return []
     try:
@@ -126,7 +126,7 @@ def _compare(
     sizes = [signed.checkpoint.size for signed in saved]
     trees = pruning.build_trees(log.directory, session.run(read_seed(log.key_store, log.state)), sizes)
     for signed, tree in zip(saved, trees, strict=True):
-        checkpoints.compare(signed, key, log.state.log, tree)
+        checkpoints.compare(signed, key, log.state.log_id, tree)
     return [f"all {max(sizes):,} records covered by the checkpoint{where} are intact"]
 
 

@@ -20,7 +20,7 @@ from ...session import Session
 from ..versions import find_latest_two_versions, list_version_numbers
 
 if TYPE_CHECKING:
-    from .documents import Compared
+    from .documents import VersionDiff
 
 
 class Options(CommonOptions):
@@ -33,7 +33,7 @@ class Options(CommonOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[Compared]:
+def run(session: Session, options: Options) -> Result[VersionDiff]:
     ref = resolve_for_reading(session, options.name)
     one, other = _choose_versions(session, ref, options)
     session.allow_protected([ref])

@@ -7,7 +7,7 @@ from typing import Annotated, Literal, TypedDict
 from ...schemas import Schema
 
 
-class PartCompared(TypedDict):
+class PartDiff(TypedDict):
     """One part of two versions; the only one is called ``value``."""
 
     part: Annotated[str, Schema(description="a JSON pointer, or the name of a URL component")]
@@ -18,7 +18,7 @@ class PartCompared(TypedDict):
     ]
 
 
-class Compared(TypedDict):
+class VersionDiff(TypedDict):
     """Two versions of an entry."""
 
     service: str
@@ -26,4 +26,4 @@ class Compared(TypedDict):
     store: str
     versions: list[int]
     same: bool
-    parts: list[PartCompared]
+    parts: list[PartDiff]

@@ -14,7 +14,7 @@ from ...session import Session
 from ..versions import restore_version
 
 if TYPE_CHECKING:
-    from ...documents import Restored
+    from ...documents import RestoreResult
 
 
 class Options(DryRunOptions):
@@ -24,5 +24,5 @@ class Options(DryRunOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[Restored]:
+def run(session: Session, options: Options) -> Result[RestoreResult]:
     return restore_version(session, options, options.name, options.version)

@@ -11,7 +11,7 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from ....errors import ArgumentValueError, ConflictError
-from ....model.ref import entry_name
+from ....model.ref import variable_to_entry_name
 from ....project.kinds.registry import TypeSpecificationError, parse_type
 from ....project.manifest.tree import ManifestTree, parse_manifest
 from ....project.manifest_file import find_nearest_manifest
@@ -94,7 +94,11 @@ def run(session: Session, options: Options) -> Result[Declared]:
     if existing is not None or options.name in _read_own_declarations(file):
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
-    for similar in (name for name in project.manifest.declarations if entry_name(name) == entry_name(options.name)):
+    for similar in (
+        name
+        for name in project.manifest.declarations
+        if variable_to_entry_name(name) == variable_to_entry_name(options.name)
+    ):
         session.output.warning(
             f"{similar} is declared too; the two are separate variables, and each needs its own value"
         )

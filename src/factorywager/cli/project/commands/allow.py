@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....project.project import Project
-    from .documents import Allowed
+    from .documents import TrustResult
 
 
 class Options(DryRunOptions, ProjectOptions):
@@ -34,7 +34,7 @@ class Options(DryRunOptions, ProjectOptions):
     )
 
 
-def run(session: Session, options: Options) -> Result[Allowed]:
+def run(session: Session, options: Options) -> Result[TrustResult]:
     from ....project.trust import Trust
 
     trust, project = Trust(), current.project(session)
@@ -77,7 +77,7 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
 
 def build_trust_result(
     session: Session, options: DryRunOptions, *, allowed: bool, changed: bool, extra_note: str | None = None
-) -> Result[Allowed]:
+) -> Result[TrustResult]:
     """The report of `allow` and `deny`.
 
     Args:

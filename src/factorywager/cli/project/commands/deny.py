@@ -15,14 +15,14 @@ from .. import current
 from . import allow
 
 if TYPE_CHECKING:
-    from .documents import Allowed
+    from .documents import TrustResult
 
 
 class Options(DryRunOptions, ProjectOptions):
     pass
 
 
-def run(session: Session, options: Options) -> Result[Allowed]:
+def run(session: Session, options: Options) -> Result[TrustResult]:
     from ....project.trust import Trust
 
     trust = Trust()

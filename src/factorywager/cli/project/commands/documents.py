@@ -35,7 +35,7 @@ class Undeclared(TypedDict):
     dry_run: DryRun
 
 
-class KeyExplained(TypedDict):
+class KeyExplanation(TypedDict):
     """One key of a declaration."""
 
     key: str
@@ -44,7 +44,7 @@ class KeyExplained(TypedDict):
     overrode: Annotated[list[str], Schema(description="the locations that were overridden, lowest precedence first")]
 
 
-class LinkExplained(TypedDict):
+class SourceExplanation(TypedDict):
     """One source of a chain."""
 
     source: str
@@ -57,21 +57,21 @@ class LinkExplained(TypedDict):
     ]
 
 
-class PlaceExplained(TypedDict):
+class LocationExplanation(TypedDict):
     """A place that holds another value of the variable."""
 
     place: str
     state: Annotated[str, Schema(description="in words, such as: overridden, used with the profile production")]
 
 
-class Explained(TypedDict):
+class Explanation(TypedDict):
     schema_version: Literal[1]
     name: str
     profiles: list[str]
     declared: list[str]
-    keys: list[KeyExplained]
-    links: list[LinkExplained]
-    others: list[PlaceExplained]
+    keys: list[KeyExplanation]
+    links: list[SourceExplanation]
+    others: list[LocationExplanation]
     status: Annotated[str | None, Schema(enum=[*get_args(Status), None], description="null with --offline")]
     source: str | None
     line: Annotated[str | None, Schema(description="the dotenv line that decides on the value, such as .env:3")]
@@ -91,7 +91,7 @@ class Explained(TypedDict):
     commands: list[str]
 
 
-class Allowed(TypedDict):
+class TrustResult(TypedDict):
     """Whether a project's manifest is trusted to run commands and to load variables into a shell."""
 
     root: str

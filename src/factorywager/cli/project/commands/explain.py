@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ....middleware.audit.format.event import AuditEvent
     from ....project.manifest.compiled import Declaration, Manifest
     from ....project.resolver import Resolver
-    from .documents import Explained, LinkExplained, PlaceExplained
+    from .documents import Explanation, LocationExplanation, SourceExplanation
 
 _HIDDEN = "(hidden because the variable is a secret)"
 _MAX_AUDIT_RECORDS = 10_000  # of the audit log, the latest ones
@@ -58,11 +58,11 @@ class Options(ReadingOptions):
     offline: bool = flag("--offline", help="show the declaration only, without reading the value")
 
 
-def run(session: Session, options: Options) -> Result[Explained]:
+def run(session: Session, options: Options) -> Result[Explanation]:
     manifest = current.project(session).manifest
     resolver = current.resolver(session)
     outcome = changed = last_read = None
-    others: list[PlaceExplained] = []
+    others: list[LocationExplanation] = []
     if settings := session.run(resolver.read_settings([options.name], callers_first=True)):
         wipe_outcomes(settings)
         outcome, others = settings[options.name], _list_files(resolver, settings[options.name])
@@ -74,7 +74,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
         found = session.run(resolver.predict_run([options.name]))
         wipe_outcomes(found)
         outcome = found[options.name]
-        others = _list_others(session, outcome)
+        others = _list_other_locations(session, outcome)
         if manifest.dotenvs:
             from ....project.dotenv.hiding import find_hiding_lines
 
@@ -89,7 +89,7 @@ def run(session: Session, options: Options) -> Result[Explained]:
     commands = [
         name for name, command in manifest.commands.items() if _is_passed_to_command(manifest, declaration, command)
     ]
-    document: Explained = {
+    document: Explanation = {
         "schema_version": 1,
         "name": options.name,
         "profiles": list(manifest.profiles),
@@ -121,18 +121,18 @@ def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
         return None
     name, dotenv = outcome.name, resolver.dotenv
     if outcome.source is None:
-        file = dotenv.find_disabled(name) or dotenv.find_overriding_file(name)
+        file = dotenv.find_disabling_file(name) or dotenv.find_overriding_file(name)
     else:
         file = next((each for layout in dotenv.layouts for each in layout.files if each.path == outcome.source), None)
-    return None if file is None else file.format_place(name)
+    return None if file is None else file.format_location(name)
 
 
-def _list_others(session: Session, outcome: ValueOutcome) -> list[PlaceExplained]:
+def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[LocationExplanation]:
     """The places besides the one that `run` uses here."""
     resolver = current.resolver(session)
     inventory = session.run(take_inventory(resolver, [outcome.name]))
     inventory.close()
-    others: list[PlaceExplained] = []
+    others: list[LocationExplanation] = []
     for place in inventory.places:
         if (place.is_selected and place.is_used) or place.description == outcome.source:
             continue
@@ -149,7 +149,7 @@ def _list_others(session: Session, outcome: ValueOutcome) -> list[PlaceExplained
     return others
 
 
-def _list_files(resolver: Resolver, setting: ValueOutcome) -> list[PlaceExplained]:
+def _list_files(resolver: Resolver, setting: ValueOutcome) -> list[LocationExplanation]:
     """The dotenv files that set a setting, besides its source."""
     files = resolver.dotenv.settings[setting.name].find_other_files(setting.name, None)
     state = "used if your dotenv loader prefers it"
@@ -164,7 +164,7 @@ def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | 
     from ....model.operation import Verb
     from ...audit_log import read_latest_events
 
-    destination = current.resolver(session).destination(declaration)
+    destination = current.resolver(session).find_writable_store(declaration)
     refs = set() if destination is None else {(ref.service, ref.name) for ref in destination.list_refs(declaration)}
     reading = {verb.name for verb in Verb.ALL if verb.reads}
     try:
@@ -192,12 +192,14 @@ def _list_keys(manifest: Manifest, declaration: Declaration) -> list[tuple[str, 
     return sorted(keys, key=lambda each: not each[2])
 
 
-def _explain_sources(session: Session, declaration: Declaration, outcome: ValueOutcome | None) -> list[LinkExplained]:
+def _explain_sources(
+    session: Session, declaration: Declaration, outcome: ValueOutcome | None
+) -> list[SourceExplanation]:
     if declaration.compose is not None:
         return []
     places = current.resolver(session).describe_sources(declaration)
     tried = {} if outcome is None else {each.source: each.why for each in outcome.tried}
-    sources: list[LinkExplained] = []
+    sources: list[SourceExplanation] = []
     ended = False
     for source, place in zip(declaration.chain, places, strict=True):
         if outcome is None:
@@ -220,10 +222,10 @@ def _explain_sources(session: Session, declaration: Declaration, outcome: ValueO
 def _is_passed_to_command(manifest: Manifest, declaration: Declaration, command: Any) -> bool:
     scope = command.get("scope")
     in_scope = scope is None or declaration.variable in manifest.scopes.get(scope, ())
-    return in_scope and declaration.reaches("run")
+    return in_scope and declaration.allows_delivery("run")
 
 
-def _format_explanation(document: Explained) -> list[str]:
+def _format_explanation(document: Explanation) -> list[str]:
     name = document["name"]
     lines = []
     if (status := document["status"]) is not None:

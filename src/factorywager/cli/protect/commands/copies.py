@@ -80,4 +80,4 @@ def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> 
 
 
 def _list_contained(session: Session, plans: Sequence[ProtectionPlan], contents: bytes) -> list[str]:
-    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.readable[-1], contents)]
+    return [label_secret(session, plan.ref) for plan in plans if contains_value(plan.plaintext_values[-1], contents)]

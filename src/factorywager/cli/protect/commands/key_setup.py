@@ -21,7 +21,7 @@ from ....middleware.protection.keys import (
     IDENTITY,
     PASSPHRASE,
     PLUGIN,
-    SHEET,
+    RECOVERY_SHEET,
     KeyRecord,
     KeyRecords,
     UnlockOption,
@@ -46,7 +46,7 @@ _MIN_PASSPHRASE_LENGTH: Final = 12  # bytes of a passphrase without a warning
 _SHEET_FILE: Final = FileKind("a recovery sheet", 1 << 18)
 
 
-def load_records(session: Session) -> KeyRecords:
+def load_key_records(session: Session) -> KeyRecords:
     terms = session.operations.terms()
     return session.run(read_records(session.run(session.operations.serving(terms)), terms))
 
@@ -57,7 +57,7 @@ def require_new_passphrase(session: Session, path: str | None) -> None:
         with read_passphrase_file(path).lease() as view:
             if not len(view):
                 raise ArgumentValueError(f"{path} is empty", hint="write the passphrase into it")
-    elif not session.at_terminal and not session.dry_run:
+    elif not session.can_prompt_at_terminal and not session.dry_run:
         raise InteractionNotAllowedError(
             "cannot ask for a new passphrase for protected secrets",
             hint="run the command in a terminal without --no-input, or pass --passphrase-file FILE",
@@ -77,7 +77,7 @@ def create_key(
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
     unlock_options = [
         *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
-        UnlockOption.create(SHEET, key, sheet_key.public),
+        UnlockOption.create(RECOVERY_SHEET, key, sheet_key.public),
     ]
     unlock_options += [_wrap_key(session, key, path) for path in key_files]
     record = KeyRecord.create(key, unlock_options, retired, find_pinentry())
@@ -115,7 +115,7 @@ def open_key(session: Session, record: KeyRecord, sheet_file: str | None) -> Pri
     if sheet_file is not None:
         text = decode_file_text(read_user_file(sheet_file, _SHEET_FILE, session.start_deadline()).raw)
         return _open_with_sheet(record, read_sheet_file(session, text, describe_path(sheet_file)))
-    if not session.at_terminal:
+    if not session.can_prompt_at_terminal:
         return session.unlock_key(None, record, ())
     session.output.note("Unlock the current key, or press Enter to use the recovery sheet.")
     try:

@@ -27,16 +27,16 @@ from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, NotF
 from ....formats.age.keys import PrivateKey
 from ....middleware.protection.envelope import Envelope, encrypt_value
 from ....middleware.protection.keys import KeyRecords
-from ....middleware.verbs.protecting import can_protect, mark_store
+from ....middleware.verbs.protecting import can_protect, mark_has_protected
 from ....model import Ref, Secret
-from ....model.home import default_home
+from ....model.home import default_vault_directory
 from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....model.secret import is_protected
 from ....model.settings import is_behind_broker
-from ....operations.limits import PlannedEntry, require_fit
+from ....operations.limits import PlannedEntry, require_within_limits
 from ....system.files import lock
-from ....system.files.private import make_directory
+from ....system.files.private import make_private_directory
 from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
 from ...output import STDOUT
 from ...results import Result, Table
@@ -45,9 +45,9 @@ from ...secrets.naming import find_variable, format_command_argument
 from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
 from ...secrets.purging import list_journal_kinds
 from ...session import Session
-from ...statuses import EXIT_UNSEARCHED
+from ...statuses import EXIT_SCAN_INCOMPLETE
 from .copies import describe_place, list_remaining_copies
-from .key_setup import add_key_files, create_key, load_records, open_key, require_new_passphrase
+from .key_setup import add_key_files, create_key, load_key_records, open_key, require_new_passphrase
 from .selection import list_other_places, select_named, select_project
 
 if TYPE_CHECKING:
@@ -90,11 +90,11 @@ def run(session: Session, options: Options) -> Result[Protection]:
     refs = select_project(session) if options.project else select_named(session, options.names)
     if options.dry_run:
         return _change(session, options, refs)
-    make_directory(default_home())
+    make_private_directory(default_vault_directory())
     busy, hint = "another `fw protect` did not finish", "answer its prompt, or stop it"
-    path = os.path.join(default_home(), "protect.lock")
-    with closing(session.run(lock.acquire(path, session.start_deadline(), busy=busy, hint=hint))):
-        mark_store(store)
+    path = os.path.join(default_vault_directory(), "protect.lock")
+    with closing(session.run(lock.acquire(path, session.start_deadline(), busy_message=busy, hint=hint))):
+        mark_has_protected(store)
         try:
             return _change(session, options, refs)
         finally:
@@ -131,7 +131,7 @@ def _list_protected(session: Session, options: Options) -> Result[Protection]:
     ]
     rows = [(ref.service, (os.isatty(STDOUT) and find_variable(session, ref)) or ref.name) for ref in refs]
     return Result(
-        lambda: _describe(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
+        lambda: _build_document(session, options, "list", [_describe_secret(ref, changed=False) for ref in refs]),
         table=Table(("SERVICE", "NAME"), rows) if refs else None,
         note=() if refs else "No protected secrets. Run `fw protect NAME` to protect one.",
     )
@@ -141,7 +141,7 @@ def _protect(
     session: Session, options: Options, refs: Sequence[Ref], others: Sequence[ValueLocation]
 ) -> Result[Protection]:
     plans = [session.run(plan_protection(session.operations, ref)) for ref in refs]
-    records, dummy_key = load_records(session), PrivateKey(os.urandom(32)).public
+    records, dummy_key = load_key_records(session), PrivateKey(os.urandom(32)).public
     to_encrypt = []
     for ref, value, *_ in plans:
         if is_protected(value):
@@ -149,9 +149,9 @@ def _protect(
         else:
             to_encrypt.append(PlannedEntry(label_secret(session, ref), ref, encrypt_value(dummy_key, ref, value)))
     hint = "encryption makes a value larger; keep this secret in the vault (FACTORYWAGER_STORE=vault)"
-    session.run(require_fit(session.operations, to_encrypt, lambda *_: hint))
+    session.run(require_within_limits(session.operations, to_encrypt, lambda *_: hint))
     _check_key(session, options, records)
-    changed = [plan for plan in plans if plan.readable]
+    changed = [plan for plan in plans if plan.plaintext_values]
     remaining_copies = list_remaining_copies(session, changed, others)
     unprotected = [describe_place(each) for each in others if not each.is_protected]
     if losses := _describe_losses(plans):
@@ -160,17 +160,17 @@ def _protect(
     if not options.dry_run:
         for plan in plans:
             session.run(protect_entry(session.operations, plan))
-    secrets = [_describe_secret(plan.ref, bool(plan.readable), plan) for plan in plans]
-    notes = [f"{options.tense('added', 'add').capitalize()} the key {path}." for path in options.add_key]
-    if already := [plan.ref for plan in plans if not plan.readable]:
+    secrets = [_describe_secret(plan.ref, bool(plan.plaintext_values), plan) for plan in plans]
+    notes = [f"{options.past_or_would('added', 'add').capitalize()} the key {path}." for path in options.add_key]
+    if already := [plan.ref for plan in plans if not plan.plaintext_values]:
         notes.append(f"Already protected: {_list_labels(session, already)}.")
     if losses and not changed:
-        notes.append(f"{options.tense('deleted', 'delete').capitalize()} {losses}.")
+        notes.append(f"{options.past_or_would('deleted', 'delete').capitalize()} {losses}.")
     if changed:
         deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
         labels = _list_labels(session, [plan.ref for plan in changed])
         name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
-        notes.append(f"{options.tense('protected', 'protect').capitalize()} {labels}{deleted}.")
+        notes.append(f"{options.past_or_would('protected', 'protect').capitalize()} {labels}{deleted}.")
         notes += ["Readable copies may still exist:", *(f"  {each}" for each in remaining_copies)]
         notes.append(f"To make those copies useless, run `fw rotate {name}`.")
     notes += [f"Not protected: {each}" for each in unprotected]
@@ -180,16 +180,18 @@ def _protect(
             session.output.warning(f"{label} has leaked, and protecting it does not undo that; rotate it now")
     action: Literal["protect", "add-key"] = "protect" if refs else "add-key"
     return Result(
-        lambda: _describe(session, options, action, secrets, [*remaining_copies, *unprotected]),
+        lambda: _build_document(session, options, action, secrets, [*remaining_copies, *unprotected]),
         note=notes,
-        status=_choose_status(others),
+        status=_choose_exit_status(others),
     )
 
 
-def _choose_status(others: Sequence[ValueLocation]) -> int:
+def _choose_exit_status(others: Sequence[ValueLocation]) -> int:
     """A place that could not be read may have a readable value; another profile's source is only named."""
     return (
-        EXIT_UNSEARCHED if any(each.error and (each.is_selected or each.kind == "manifest") for each in others) else 0
+        EXIT_SCAN_INCOMPLETE
+        if any(each.error and (each.is_selected or each.kind == "manifest") for each in others)
+        else 0
     )
 
 
@@ -224,7 +226,7 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
 
 
 def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
-    counts = [(sum(plan.versions for plan in plans), "", "previous version")]
+    counts = [(sum(plan.version_count for plan in plans), "", "previous version")]
     for kind in list_journal_kinds():
         runs = {each for plan in plans for each in plan.runs.get(kind.name, ())}
         counts.append((len(runs), "the undo data of ", kind.singular))
@@ -244,19 +246,21 @@ def _unprotect(
         for ref, value in values.items():
             session.run(rewrite_entry(session.operations, ref, stored[ref], value))
             value.wipe()
-    note = f"{options.tense('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    note = (
+        f"{options.past_or_would('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
+    )
     notes = [note if changed else f"Not protected: {_list_labels(session, refs)}."]
     notes += [f"Not changed: {describe_place(each)}" for each in others if each.is_protected or each.kind == "manifest"]
     return Result(
-        lambda: _describe(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
+        lambda: _build_document(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
         note=notes,
-        status=_choose_status(others),
+        status=_choose_exit_status(others),
     )
 
 
 def _rekey(session: Session, options: Options) -> Result[Protection]:
     """The new record contains the old keys, so every value opens wherever this is interrupted."""
-    records, refs = load_records(session), _find_all_protected(session)
+    records, refs = load_key_records(session), _find_all_protected(session)
     if not records.active:
         for ref in refs:
             records.find(Envelope.parse(session.run(session.operations.stored().require(ref))).key_id)
@@ -283,14 +287,19 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
             value.wipe()
     count = format_count(len(refs), "protected secret")
-    notes = [f"{options.tense('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of {count}."]
+    notes = [
+        f"{options.past_or_would('replaced', 'replace').capitalize()} the key, passphrase and recovery sheet of "
+        f"{count}."
+    ]
     added = {
         option.details["path"] for old in records.active for option in old.unlock_options if "path" in option.details
     }
     for path in sorted(added - set(map(os.path.abspath, options.add_key))):
-        notes.append(f"{options.tense('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again.")
+        notes.append(
+            f"{options.past_or_would('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again."
+        )
     secrets = [_describe_secret(ref, changed=True) for ref in refs]
-    return Result(lambda: _describe(session, options, "rekey", secrets), note=notes)
+    return Result(lambda: _build_document(session, options, "rekey", secrets), note=notes)
 
 
 def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
@@ -298,18 +307,20 @@ def _list_labels(session: Session, refs: Sequence[Ref]) -> str:
 
 
 def _describe_secret(ref: Ref, changed: bool, plan: ProtectionPlan | None = None) -> ProtectedSecret:
-    versions, runs = (0, {}) if plan is None else (plan.versions, {kind: len(ids) for kind, ids in plan.runs.items()})
+    versions, runs = (
+        (0, {}) if plan is None else (plan.version_count, {kind: len(ids) for kind, ids in plan.runs.items()})
+    )
     return {"service": ref.service, "name": ref.name, "changed": changed, "versions": versions, "runs": runs}
 
 
-def _describe(
+def _build_document(
     session: Session,
     options: Options,
     action: Literal["list", "protect", "undo", "add-key", "rekey"],
     secrets: list[ProtectedSecret],
     unreached: Sequence[str] = (),
 ) -> Protection:
-    unlock_options = [option for record in load_records(session).active for option in record.unlock_options]
+    unlock_options = [option for record in load_key_records(session).active for option in record.unlock_options]
     return {
         "action": action,
         "store": session.store,

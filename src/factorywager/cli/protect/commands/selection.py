@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model import Ref
-from ....model.ref import describe_store, entry_name, is_reserved, is_variable
+from ....model.ref import describe_store, is_reserved, looks_like_variable, variable_to_entry_name
 from ....model.reference import holds_reference
 from ....operations.tool_credentials import find_login
 from ...project import current
@@ -101,7 +101,7 @@ def _find_ref(session: Session, place: ValueLocation) -> Ref | None:
 
 def _is_named(name: str, ref: Ref, place: ValueLocation | None) -> bool:
     declared = () if place is None else (place.variable, place.declaration.entry)
-    spellings = {entry_name(each) if is_variable(each) else each for each in (name, ref.name)}
+    spellings = {variable_to_entry_name(each) if looks_like_variable(each) else each for each in (name, ref.name)}
     return name in declared or len(spellings) == 1
 
 

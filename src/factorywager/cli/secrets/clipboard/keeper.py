@@ -21,7 +21,7 @@ from ....model import Secret
 from ....model.home import state_directory
 from ....model.locked import LockedBuffer
 from ....system.files.descriptor import read_into, redirect_to_null
-from ....system.files.private import discard, make_directory
+from ....system.files.private import make_private_directory, try_remove
 from ....system.files.reading import read_regular_file
 from ....system.files.writing import write_atomically
 from ....system.libc import disable_core_dumps
@@ -39,7 +39,7 @@ class Clipboard(Protocol):
     """A clipboard that this program can reach."""
 
     @property
-    def serves(self) -> bool:
+    def is_serving(self) -> bool:
         """Whether this process has to go on for the value to be there."""
         ...
 
@@ -119,11 +119,11 @@ class LatestCopyMarker:
         state = state_directory(environment)
         self._path = state and os.path.join(state, "clipboard", f"{crc32(clipboard_id.encode(errors='replace')):08x}")
 
-    def take(self) -> None:
+    def claim(self) -> None:
         """Tell the process of an earlier copy to end."""
         if self._path:
             try:
-                make_directory(os.path.dirname(self._path))
+                make_private_directory(os.path.dirname(self._path))
                 write_atomically(self._path, self._own, 0o600)
             except (FactoryWagerError, OSError):
                 self._path = None
@@ -139,10 +139,10 @@ class LatestCopyMarker:
         except OSError:
             return True
 
-    def end(self) -> None:
+    def release(self) -> None:
         """Leave nothing behind."""
         if self._path and self.is_ours():
-            discard(self._path)
+            try_remove(self._path)
 
 
 def main() -> None:
@@ -160,13 +160,13 @@ def main() -> None:
     finally:
         value.wipe()
     marker = LatestCopyMarker(kind, os.environ)
-    marker.take()  # before our parent ends, after which the user may copy again
+    marker.claim()  # before our parent ends, after which the user may copy again
     os.write(1, DONE)
     redirect_to_null(0, 1, 2)
     try:
         _wait_and_clear(clipboard, fingerprint, seconds, marker)
     finally:
-        marker.end()
+        marker.release()
 
 
 def _wait_and_clear(
@@ -174,7 +174,7 @@ def _wait_and_clear(
 ) -> None:
     """Wait until the time is over, then empty the clipboard; with 0 seconds, only serve it."""
     end = _now() + seconds if seconds else math.inf
-    while (seconds or clipboard.serves) and (remaining := end - _now()) > 0:
+    while (seconds or clipboard.is_serving) and (remaining := end - _now()) > 0:
         reachable = clipboard.wait(min(remaining, _POLL_INTERVAL))
         if not marker.is_ours():
             return  # a later copy: its process empties the clipboard

@@ -56,7 +56,7 @@ class MacClipboard:
         PlatformError: AppKit cannot be loaded.
     """
 
-    serves = False
+    is_serving = False
 
     def __init__(self) -> None:
         try:

@@ -72,7 +72,7 @@ CLIPBOARD_COMMANDS: Final[Mapping[str, ClipboardCommands]] = {
 class ProgramClipboard:
     """A clipboard that is accessed with the commands in ``CLIPBOARD_COMMANDS[name]``."""
 
-    serves = False  # the copy program keeps running by itself if it needs to
+    is_serving = False  # the copy program keeps running by itself if it needs to
 
     def __init__(self, name: str, environment: Mapping[str, str]) -> None:
         self._lines = CLIPBOARD_COMMANDS[name]

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from .fingerprint import ValueFingerprint
 
 _MAX_VALUE_SIZE: Final = 74_994  # bytes, which become 100,000 with the sequence: what terminals take at least
-_PIECE: Final = 250  # bytes of a sequence that the oldest screen passes on at once
+_SCREEN_CHUNK_SIZE: Final = 250  # bytes of a sequence that the oldest screen passes on at once
 _TMUX_TIMEOUT: Final = 5.0  # seconds for tmux
 
 # tmux's command lines: what it knows of its terminals; and a buffer that goes to the clipboard, and is deleted at once
@@ -44,7 +44,7 @@ def open_terminal_clipboard(environment: Mapping[str, str]) -> TerminalClipboard
 class TerminalClipboard:
     """The clipboard of the terminal on this process's standard error."""
 
-    serves = False
+    is_serving = False
 
     def __init__(self, environment: Mapping[str, str]) -> None:
         self._environment = environment
@@ -96,7 +96,7 @@ class TerminalClipboard:
     def _send(self, value: memoryview) -> None:
         sequence = b"\x1b]52;c;" + b64encode(value) + b"\a"
         if self._environment.get("STY"):
-            pieces = (sequence[at : at + _PIECE] for at in range(0, len(sequence), _PIECE))
+            pieces = (sequence[at : at + _SCREEN_CHUNK_SIZE] for at in range(0, len(sequence), _SCREEN_CHUNK_SIZE))
             sequence = b"".join(b"\x1bP" + piece + b"\x1b\\" for piece in pieces)
         try:
             write_all(self._terminal, sequence)

@@ -78,7 +78,7 @@ class WaylandClipboard:
             ) from None
 
     @property
-    def serves(self) -> bool:
+    def is_serving(self) -> bool:
         return self._value is not None
 
     def put(self, value: Secret) -> None:
@@ -110,7 +110,7 @@ class WaylandClipboard:
 
     def holds(self, fingerprint: ValueFingerprint) -> bool:
         """Whether it is still ours, or a clipboard manager has taken it over."""
-        if self.serves:
+        if self.is_serving:
             return True
         kind = next((each for each in _TEXT if each in self._types.get(self._selection, ())), None)
         if kind is None:

@@ -28,7 +28,7 @@ _OPEN_TIMEOUT, _PAUSE = 2.0, 0.02  # seconds; one program at a time can open it
 class WindowsClipboard:
     """Windows' clipboard.  Windows counts the changes, so nothing has to be read back."""
 
-    serves = False
+    is_serving = False
 
     def __init__(self) -> None:
         self._user, self._kernel = _library("user32"), _library("kernel32")

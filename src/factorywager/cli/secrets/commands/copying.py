@@ -19,18 +19,20 @@ if TYPE_CHECKING:
     from ....model import Ref, Secret
     from ...options import ClipboardOptions
     from ...session import Session
-    from .documents import Copied
+    from .documents import ClipboardResult
 
 _DEFAULT_CLEAR_DELAY: Final = 45  # as `pass` and `gopass`
 _COPY_TIMEOUT: Final = 10.0  # seconds until the value is on the clipboard; PowerShell takes some to start
 _DONE: Final = b"copied"  # `keeper.DONE`, whose import this process does not need
-_CODE: Final = (
+_HELPER_SCRIPT: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); from factorywager.cli.secrets.clipboard.keeper import main; main()"
 )
 _TERMS_WITHOUT_CLIPBOARD: Final = ("", "dumb", "linux")  # values of TERM: terminals that have no clipboard
 
 
-def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOptions, what: str = "") -> Result[Any]:
+def copy_secret_to_clipboard(
+    session: Session, ref: Ref, value: Secret, options: ClipboardOptions, what: str = ""
+) -> Result[Any]:
     """Copy an entry's value, or what was made of it, and wipe it.
 
     Args:
@@ -42,7 +44,7 @@ def copy_secret(session: Session, ref: Ref, value: Secret, options: ClipboardOpt
     finally:
         value.wipe()
 
-    def document() -> Copied:
+    def document() -> ClipboardResult:
         return {"service": ref.service, "name": ref.name, "store": session.store, "cleared": seconds or None}
 
     return Result(document, note=f"{what}{label_secret(session, ref)} was {outcome}.")
@@ -67,7 +69,7 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
         from ....system.files.descriptor import open_terminal
 
         terminal = open_terminal("/dev/tty")
-    command = Command(python_argv("-S", "-c", _CODE, kind, str(seconds), IMPORT_PATH), os.environ)
+    command = Command(python_argv("-S", "-c", _HELPER_SCRIPT, kind, str(seconds), IMPORT_PATH), os.environ)
     try:
         with value.bytes as view:
             length_prefix = len(view).to_bytes(8, "big")

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....errors import FactoryWagerError
-from ....model.ref import entry_name, is_variable
+from ....model.ref import looks_like_variable, variable_to_entry_name
 from ....model.standard_names import variable_for_name
 from ....project.manifest_file import find_nearest_manifest
 from ....project.permission_keeping import keep_permission
@@ -46,9 +46,9 @@ class PendingDeclaration(NamedTuple):
             return None
         variable = name if is_typed_as_variable(name) else variable_for_name(ref.service, ref.name)
         should_declare = is_typed_as_variable(name)
-        if not (should_declare or is_variable(variable)) or ref.service not in manifest.services:
+        if not (should_declare or looks_like_variable(variable)) or ref.service not in manifest.services:
             return None
-        if session.at_terminal and not session.dry_run:
+        if session.can_prompt_at_terminal and not session.dry_run:
             question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
             should_declare = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
             if not should_declare:
@@ -57,7 +57,7 @@ class PendingDeclaration(NamedTuple):
         return cls(
             variable,
             root,
-            None if ref.name in (variable, entry_name(variable)) else ref.name,
+            None if ref.name in (variable, variable_to_entry_name(variable)) else ref.name,
             session.settings.profiles,
         )
 

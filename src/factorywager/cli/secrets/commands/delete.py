@@ -80,7 +80,7 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
             "deleted": deleted and not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('deleted', 'delete').capitalize()} {label} from {describe_store(session.store)}."
+        note=f"{options.past_or_would('deleted', 'delete').capitalize()} {label} from {describe_store(session.store)}."
         if deleted
         else f"{label} is not in {describe_store(session.store)}; nothing to delete.",
     )
@@ -107,7 +107,7 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
         warn_of_referring_files(session, Ref(service, name))
     if names and not (options.yes or options.dry_run):
         listed = escape_text(f"{format_count(len(names), 'secret')} of {place}: {', '.join(names)}")
-        if not session.at_terminal:
+        if not session.can_prompt_at_terminal:
             raise ArgumentValueError(f"this would delete {listed}", hint="add --yes to confirm")
         session.confirm(Ref(service, names[0]), f"Delete {listed}?")
     deleted: list[str] = []
@@ -121,6 +121,7 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
     count = format_count(len(deleted), "secret")
     return Result(
         lambda: {"service": service, "store": session.store, "names": deleted, "dry_run": options.dry_run},
-        note=f"{options.tense('deleted', 'delete').capitalize()} {count} of {place}: {', '.join(deleted) or 'none'}.",
+        note=f"{options.past_or_would('deleted', 'delete').capitalize()} {count} of {place}: "
+        f"{', '.join(deleted) or 'none'}.",
         failure=failure,
     )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, NotRequired, TypedDict, get_args
 
-from ...documents import Writer
-from ...schemas import DryRun, Moment, Schema
+from ...documents import KeyringLibrary
+from ...schemas import DryRun, Schema, Timestamp
 
 
 class StoredMany(TypedDict):
@@ -27,7 +27,7 @@ class Value(TypedDict):
     source: NotRequired[Annotated[str, Schema(description="for a project's variable, where the value came from")]]
 
 
-class Copied(TypedDict):
+class ClipboardResult(TypedDict):
     """One entry whose value is on the clipboard."""
 
     service: str
@@ -54,7 +54,7 @@ class EntryPlace(TypedDict):
     store: str
 
 
-class Brought(TypedDict):
+class RelocationResult(TypedDict):
     """An entry that was copied or renamed."""
 
     source: EntryPlace
@@ -121,27 +121,27 @@ class FoundEntry(TypedDict):
     name: str
     store: str
     reference: Annotated[str, Schema(pattern="^fw://")]
-    created: Moment | None
-    modified: Moment | None
-    expires: Moment | None
+    created: Timestamp | None
+    modified: Timestamp | None
+    expires: Timestamp | None
 
 
-class Listed(TypedDict):
+class ListedSecret(TypedDict):
     """One entry in a list."""
 
     service: str
     name: str
     store: str
-    created: Moment | None
-    modified: Moment | None
-    expires: Moment | None
-    due: Annotated[Moment | None, Schema(description="when the manifest's rotation policy requires a new value")]
+    created: Timestamp | None
+    modified: Timestamp | None
+    expires: Timestamp | None
+    due: Annotated[Timestamp | None, Schema(description="when the manifest's rotation policy requires a new value")]
     rotation: Annotated[str | None, Schema(description="the state of a rotation in progress")]
     writer: NotRequired[
         Annotated[
             str,
             Schema(
-                enum=["bun", *get_args(Writer)],
+                enum=["bun", *get_args(KeyringLibrary)],
                 description="with --all-writers, the application that wrote the entry; bun means Bun or FactoryWager",
             ),
         ]

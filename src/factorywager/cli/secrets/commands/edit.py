@@ -74,7 +74,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
             except CanceledError:
                 raise
             except FactoryWagerError as error:  # the text would be lost
-                if not session.at_terminal:
+                if not session.can_prompt_at_terminal:
                     raise
                 session.output.error(error)
                 if not session.prompts.confirm("Edit again?"):
@@ -83,12 +83,12 @@ def run(session: Session, options: Options) -> Result[Edited]:
         warn_if_unused(session, ref)
     elif outcome == "deleted":
         warn_if_value_remains(session, options.name, ref)
-    elif editor.was_quick:
+    elif editor.exited_immediately:
         session.output.warning(
             f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
             f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
         )
-    past = {"stored": options.tense("stored", "store"), "deleted": options.tense("deleted", "delete")}
+    past = {"stored": options.past_or_would("stored", "store"), "deleted": options.past_or_would("deleted", "delete")}
     return Result(
         lambda: {
             "service": ref.service,
@@ -114,7 +114,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
     after, operations = Secret(text), session.operations
     if after == (before or Secret("")):
         return "unchanged"
-    if not text and (session.at_terminal or options.yes):
+    if not text and (session.can_prompt_at_terminal or options.yes):
         session.confirm(
             ref,
             f"The file is empty. Delete {escape_text(label_secret(session, ref))} from "
@@ -128,7 +128,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
     if current_value is None and session.unlocker.keys:  # it was protected, and has been deleted
         operations = operations.protecting()
     if current_value != before:
-        if not (session.at_terminal or options.yes):
+        if not (session.can_prompt_at_terminal or options.yes):
             raise operations.error(
                 ConflictError, "another process changed the secret while you were editing; your edit was not saved", ref
             )

@@ -54,7 +54,7 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     return Result(
         document,
         value=key,
-        note=f"{options.tense('stored', 'store').capitalize()} a new {8 * _KEY_BYTES}-bit key as {ref} in "
+        note=f"{options.past_or_would('stored', 'store').capitalize()} a new {8 * _KEY_BYTES}-bit key as {ref} in "
         f"{describe_store(session.store)}{', replacing the existing key' if replaced else ''}.",
     )
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from ....model import Ref
     from ....project.manifest.compiled import Declaration
-    from ...documents import Stored
+    from ...documents import StoreResult
     from ...session import Session
     from .set import Options
 
@@ -39,7 +39,7 @@ _DEFAULT_LENGTH: Final = 32  # characters
 _DEFAULT_RECIPE: Final = {"kind": "password", "length": _DEFAULT_LENGTH}
 
 
-def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stored]:
+def store_generated(session: Session, options: Options, ref: Ref) -> Result[StoreResult]:
     """Generate a value and store it; then copy or print it, if that is wanted.
 
     Raises:
@@ -48,7 +48,7 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
         PlatformError: there is no clipboard; nothing was stored.
     """
     recipe = _build_recipe(options)
-    if options.copies:
+    if options.uses_clipboard:
         from .copying import choose_clipboard
 
         choose_clipboard(os.environ)
@@ -64,11 +64,11 @@ def store_generated(session: Session, options: Options, ref: Ref) -> Result[Stor
         result = store_value(session, options, ref, value, options.expires)
         if note is not None:
             result.notes = (*result.notes, note)
-        if options.copies and not options.dry_run:
-            from .copying import copy_secret
+        if options.uses_clipboard and not options.dry_run:
+            from .copying import copy_secret_to_clipboard
 
             try:
-                copied = copy_secret(session, ref, Secret(copy.bytes), options, "The value of ")
+                copied = copy_secret_to_clipboard(session, ref, Secret(copy.bytes), options, "The value of ")
                 result.notes = (*result.notes, *copied.notes)
             except FactoryWagerError as error:  # it is stored all the same
                 result.failure = error
@@ -90,11 +90,11 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
         if not has_several_lines(old):
             return new, None
         if not options.lines and not is_pass_entry(old):
-            verb = options.tense("replaced", "replace").capitalize()
+            verb = options.past_or_would("replaced", "replace").capitalize()
             return new, f"{verb} a value of several lines; `--lines first` replaces only the first."
         joined = replace_first_line(old, new)
         new.wipe()
-        verb = options.tense("replaced", "replace").capitalize()
+        verb = options.past_or_would("replaced", "replace").capitalize()
         return (
             joined,
             None if options.lines else f"{verb} only the first line; use `--lines all` to replace everything.",
@@ -163,7 +163,9 @@ def _generate_for_declaration(session: Session, declaration: Declaration, recipe
     return session.run(generate_value(declaration, reject_command, spec))
 
 
-def _add_value_to_result(result: Result[Stored], value: Secret) -> Result[Stored]:
+def _add_value_to_result(result: Result[StoreResult], value: Secret) -> Result[StoreResult]:
     make_document = result.document
     assert make_document is not None
-    return Result(lambda: cast("Stored", {**make_document(), "value": value.reveal()}), value=value, note=result.notes)
+    return Result(
+        lambda: cast("StoreResult", {**make_document(), "value": value.reveal()}), value=value, note=result.notes
+    )

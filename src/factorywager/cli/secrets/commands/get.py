@@ -29,7 +29,7 @@ from ...results import Result
 from ...session import Session
 
 if TYPE_CHECKING:
-    from .documents import Copied, Value
+    from .documents import ClipboardResult, Value
 
 
 class ValueOptions(ClipboardOptions):
@@ -53,7 +53,7 @@ class Options(ValueOptions):
     )
 
 
-class ReadValue(NamedTuple):
+class EntryValue(NamedTuple):
     """A value, and the entry that it belongs to.
 
     Attributes:
@@ -65,13 +65,13 @@ class ReadValue(NamedTuple):
     source: str | None = None
 
 
-def run(session: Session, options: Options) -> Result[Value | Copied]:
+def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
     found = find_value(session, options.name, options.version)
     if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
         from ..remaining_values import warn_if_hidden
 
         warn_if_hidden(session, found.ref)
-    if options.lines == "all" or not (options.lines or options.copies):
+    if options.lines == "all" or not (options.lines or options.uses_clipboard):
         return output_value(session, found, options)
     from ..first_line import has_several_lines, is_pass_entry, take_first_line
 
@@ -88,7 +88,7 @@ def run(session: Session, options: Options) -> Result[Value | Copied]:
     return result
 
 
-def find_value(session: Session, name: str, version: int | None = None) -> ReadValue:
+def find_value(session: Session, name: str, version: int | None = None) -> EntryValue:
     """Return the value, or a previous version, of a name, a reference or a project's variable.
 
     Raises:
@@ -118,21 +118,21 @@ def find_value(session: Session, name: str, version: int | None = None) -> ReadV
     return read_entry(session, reference._replace(ref=other), version)
 
 
-def read_entry(session: Session, reference: Reference, version: int | None = None) -> ReadValue:
+def read_entry(session: Session, reference: Reference, version: int | None = None) -> EntryValue:
     """Return the value of one entry, or a previous version. Raises what `find_value` raises."""
     if version is not None:
         reference = reference._replace(version=version)
     operations = session.operations
-    return ReadValue(reference.ref, session.run(follow(operations, session.run(read(operations, reference)))))
+    return EntryValue(reference.ref, session.run(follow(operations, session.run(read(operations, reference)))))
 
 
-def output_value(session: Session, found: ReadValue, options: ValueOptions) -> Result[Value | Copied]:
+def output_value(session: Session, found: EntryValue, options: ValueOptions) -> Result[Value | ClipboardResult]:
     """A value as the options want it: printed, or on the clipboard."""
     ref, secret, source = found
-    if options.copies:
-        from .copying import copy_secret
+    if options.uses_clipboard:
+        from .copying import copy_secret_to_clipboard
 
-        return copy_secret(session, ref, secret, options)
+        return copy_secret_to_clipboard(session, ref, secret, options)
 
     def document() -> Value:
         fields: Value = {"service": ref.service, "name": ref.name, "store": session.store, "value": secret.reveal()}

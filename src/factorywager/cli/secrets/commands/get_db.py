@@ -56,7 +56,7 @@ def _read_variable(session: Session, service: str, name: str) -> str | None:
         return None
     resolver = current.resolver(session)
     declaration = manifest.declarations.get(name)
-    if declaration is None or not declaration.reaches("get"):
+    if declaration is None or not declaration.allows_delivery("get"):
         return reveal_and_wipe(session.run(resolver.read_settings([name]))).get(name)
     outcomes = session.run(resolver.resolve_all([name]))
     if (error := outcomes[name].error) is not None:

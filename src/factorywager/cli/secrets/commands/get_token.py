@@ -11,14 +11,14 @@ from ...session import Session
 from .get import ValueOptions, find_value, output_value
 
 if TYPE_CHECKING:
-    from .documents import Copied, Value
+    from .documents import ClipboardResult, Value
 
 
 class Options(ValueOptions):
     pass
 
 
-def run(session: Session, options: Options) -> Result[Value | Copied]:
+def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
     name = standard_names.API_TOKEN
     try:
         found = find_value(session, name)

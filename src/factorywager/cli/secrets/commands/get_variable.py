@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from ....errors import AccessDeniedError, NotFoundError
 from ....model import Ref
-from ....model.ref import entry_name
+from ....model.ref import variable_to_entry_name
 from ....model.reference import Reference
-from ....model.settings import FORWARDED
+from ....model.settings import FORWARDED_STORE
 from ...project import current
 from .. import naming
-from .get import ReadValue, read_entry
+from .get import EntryValue, read_entry
 
 if TYPE_CHECKING:
     from ....project.manifest.compiled import Declaration
@@ -21,26 +21,31 @@ if TYPE_CHECKING:
     from ...session import Session
 
 
-def find_in_project(session: Session, name: str, version: int | None) -> ReadValue:
+def find_in_project(session: Session, name: str, version: int | None) -> EntryValue:
     """The value that a name means in the current project; see `get.find_value`."""
     declaration, missing = naming.find_named_declaration(session, name), None
     try:
         entry_ref = naming.find_entry(session, name)
     except AccessDeniedError:
-        if session.store != FORWARDED or version is not None or declaration is None or declaration.delivery == "never":
+        if (
+            session.store != FORWARDED_STORE
+            or version is not None
+            or declaration is None
+            or declaration.delivery == "never"
+        ):
             raise
         entry_ref = None  # the entry is held back if the value came from elsewhere, such as the team file
     if version is None and declaration is not None and declaration.delivery != "never":
         try:
             if entry_ref is None or not _is_delivered_as_stored(session, name, declaration, entry_ref):
-                return _deliver(session, current.resolver(session), declaration, entry_ref)
+                return _resolve_variable(session, current.resolver(session), declaration, entry_ref)
         except NotFoundError as error:
             missing = error
     if entry_ref is not None:
         return read_entry(session, Reference(entry_ref), version)
     if version is None and declaration is None and (found := _find_undeclared(session, name)) is not None:
         return found
-    if (shared := naming.find_shared(session, name)) is not None:
+    if (shared := naming.find_shared_entry(session, name)) is not None:
         return read_entry(session, Reference(shared), version)
     raise missing or session.operations.missing(session.ref(name))
 
@@ -49,15 +54,19 @@ def _is_delivered_as_stored(session: Session, name: str, declaration: Declaratio
     """Whether to print a variable's entry without asking the resolver, which takes a tenth of the command's time."""
     manifest = current.project(session).manifest
     if not declaration.table.keys().isdisjoint(("line", "field", "encoding", "expand")):
-        return name == declaration.table.get("name") != entry_name(declaration.variable)  # the whole entry is meant
-    if session.options.store is not None and session.store != FORWARDED:
+        return (
+            name == declaration.table.get("name") != variable_to_entry_name(declaration.variable)
+        )  # the whole entry is meant
+    if session.options.store is not None and session.store != FORWARDED_STORE:
         return True
     kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
     is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, entry_ref.name)
-    return is_first and session.store != FORWARDED
+    return is_first and session.store != FORWARDED_STORE
 
 
-def _deliver(session: Session, resolver: Resolver, declaration: Declaration, entry_ref: Ref | None = None) -> ReadValue:
+def _resolve_variable(
+    session: Session, resolver: Resolver, declaration: Declaration, entry_ref: Ref | None = None
+) -> EntryValue:
     """A variable's value, from wherever `run` would take it.
 
     Args:
@@ -77,12 +86,12 @@ def _deliver(session: Session, resolver: Resolver, declaration: Declaration, ent
             f"the optional variable {declaration.variable} is not set",
             hint=f"run `fw set {declaration.variable}{session.profile_option}` to store a value",
         )
-    return ReadValue(
+    return EntryValue(
         entry_ref or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or ""
     )
 
 
-def _find_undeclared(session: Session, name: str) -> ReadValue | None:
+def _find_undeclared(session: Session, name: str) -> EntryValue | None:
     """A variable of a monorepo's app, or a setting that `import` left in the project's dotenv file."""
     from ....model.standard_names import variable_for_name
 
@@ -90,17 +99,17 @@ def _find_undeclared(session: Session, name: str) -> ReadValue | None:
         return None
     variables = list(dict.fromkeys((name, variable_for_name(manifest.service, name))))
     for variable in variables:
-        members = naming.list_members(session, variable)
+        members = naming.list_apps_declaring(session, variable)
         if len(members) > 1:
             folders = ", ".join(os.path.relpath(each.directory) for each in members)
             raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
         for member in members:
             with closing(current.create_resolver(session, member)) as resolver:
                 if (declaration := member.manifest.declarations[variable]).delivery != "never":
-                    return _deliver(session, resolver, declaration)
+                    return _resolve_variable(session, resolver, declaration)
     resolver = current.resolver(session)
     for outcome in session.run(resolver.read_settings(variables)).values():
         resolver.require({outcome.name: outcome})
         if outcome.value is not None:
-            return ReadValue(Ref(manifest.service, name), outcome.value, outcome.source)
+            return EntryValue(Ref(manifest.service, name), outcome.value, outcome.source)
     return None

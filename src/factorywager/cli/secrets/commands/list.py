@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 from ....errors import CorruptError, FactoryWagerError, NotFoundError, UnavailableError
 from ....model import Foreign, Info, Ref, Secret
-from ....model.home import records_home
+from ....model.home import records_directory
 from ....model.named_tuple import NamedTuple
 from ....model.ref import escape_text
 from ....project.location import get_current_directory, may_have_project
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from ....project.inventory import Inventory, ValueLocation
     from ....project.rotation_status import RotationStatus
-    from .documents import Listed
+    from .documents import ListedSecret
 
 _OWN_WRITER = "bun"  # Bun and this library write the same form; nothing distinguishes one's entries from the other's
 
@@ -86,7 +86,7 @@ class _Row(NamedTuple):
         return None if isinstance(self.entry, Foreign) else self.entry.expires
 
 
-def run(session: Session, options: Options) -> Result[list[Listed]]:
+def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
     session.tolerate_broken_manifest()
     services = (
         (None,)
@@ -116,7 +116,12 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
     if inventory is not None and (unlisted := _list_other_profiles(inventory)):
         notes.append(f"Not listed: the secrets of {', '.join(unlisted)}.")
     elif not (rows or options.all):
-        from ..not_found_hints import find_legacy_service, format_service_hint, list_foreign_entries, list_quietly
+        from ..not_found_hints import (
+            find_legacy_service,
+            format_service_hint,
+            list_foreign_entries,
+            list_refs_for_hints,
+        )
 
         if (legacy_service := find_legacy_service(session)) is not None:
             notes.append(format_sentence(format_service_hint(legacy_service)))
@@ -125,7 +130,7 @@ def run(session: Session, options: Options) -> Result[list[Listed]]:
                 "Other applications have entries in this service; list them with --all-writers, or copy them with `fw "
                 "secret adopt`."
             )
-        elif list_quietly(session):
+        elif list_refs_for_hints(session):
             notes.append("Run `fw list --all` to see the secrets in other services.")
     return Result(
         lambda: [_document(options, row) for row in rows],
@@ -236,7 +241,7 @@ def _read_rotation_statuses(session: Session, infos: list[Info]) -> Mapping[Ref,
     """The states of their rotations.  This never prompts, and its failures hide no entries."""
     has_project = may_have_project(get_current_directory())
     try:
-        has_rotations = os.path.isdir(records_home("rotations", session.store))
+        has_rotations = os.path.isdir(records_directory("rotations", session.store))
     except UnavailableError:
         has_rotations = False
     if not infos or not (has_project or has_rotations):
@@ -300,8 +305,8 @@ def _reveal_text(session: Session, service: str, name: str, secret: Secret) -> s
         secret.wipe()
 
 
-def _document(options: Options, row: _Row) -> Listed:
-    document: Listed = {
+def _document(options: Options, row: _Row) -> ListedSecret:
+    document: ListedSecret = {
         "service": row.entry.service,
         "name": row.entry.name,
         "store": row.entry.store,

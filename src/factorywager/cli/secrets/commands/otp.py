@@ -11,7 +11,7 @@ import time
 from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
-from ....formats.one_time import MIN_SEED_LENGTH, OneTimeCodes
+from ....formats.one_time import MIN_SEED_LENGTH, Totp
 from ....model import Secret
 from ...options import ClipboardOptions, argument
 from ...results import Result
@@ -20,17 +20,17 @@ from ..labels import label_secret
 from .get import find_value
 
 if TYPE_CHECKING:
-    from .documents import Copied, OneTimeCode
+    from .documents import ClipboardResult, OneTimeCode
 
 
 class Options(ClipboardOptions):
     name: str = argument("NAME", "name of a secret or project variable, or an fw:// reference")
 
 
-def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
+def run(session: Session, options: Options) -> Result[OneTimeCode | ClipboardResult]:
     ref, secret, _ = find_value(session, options.name)
     try:
-        codes = OneTimeCodes.read(secret.reveal())
+        codes = Totp.parse(secret.reveal())
     except CorruptError as error:
         error.store, error.service, error.name = session.store, *ref
         raise
@@ -41,11 +41,11 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | Copied]:
             f"{label_secret(session, ref)} is too short for a setup key; if it is a password, this code is meaningless"
         )
     now = time.time()
-    code, seconds_left = codes.at(now), codes.period - int(now) % codes.period
-    if options.copies:
-        from .copying import copy_secret
+    code, seconds_left = codes.code_at(now), codes.period - int(now) % codes.period
+    if options.uses_clipboard:
+        from .copying import copy_secret_to_clipboard
 
-        return copy_secret(session, ref, Secret(code), options, "The one-time code for ")
+        return copy_secret_to_clipboard(session, ref, Secret(code), options, "The one-time code for ")
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": seconds_left},
         text=code,

@@ -55,6 +55,7 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "dry_run": options.dry_run,
         },
         text="\n".join(["Purging does not reach everything:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
-        answer=f"{options.tense('removed', 'remove').capitalize()} {label} from {describe_store(session.store)}: "
+        summary=f"{options.past_or_would('removed', 'remove').capitalize()} {label} "
+        f"from {describe_store(session.store)}: "
         f"{versions}{runs}.",
     )

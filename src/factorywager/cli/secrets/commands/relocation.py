@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 from ....errors import ArgumentValueError, CanceledError, ConflictError
 from ....middleware.verbs.protecting import can_protect
 from ....model import Ref
-from ....model.ref import describe_store, entry_name, escape_text, is_reserved, is_variable
+from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable, variable_to_entry_name
 from ....model.reference import Reference, format_reference, is_reference, parse
 from ....model.secret import is_protected
-from ....operations.limits import PlannedEntry, require_fit
+from ....operations.limits import PlannedEntry, require_within_limits
 from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
 from ...results import Result
 from ..labels import label_secret
@@ -35,14 +35,14 @@ from ..naming import (
     resolve_for_storing,
 )
 from ..reference_warnings import warn_of_referring_files
-from ..remaining_values import create_reported_set, warn_if_unused
+from ..remaining_values import make_reported_entries, warn_if_unused
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...session import Session
     from ..protecting import ProtectionPlan
-    from .documents import Brought, EntryPlace
+    from .documents import EntryPlace, RelocationResult
 
 
 class RelocationOptions(ConfirmedOptions):
@@ -55,12 +55,12 @@ class RelocationOptions(ConfirmedOptions):
 
 
 def relocate_secret(
-    session: Session, options: RelocationOptions, source: Ref, *, removes: bool = False
-) -> Result[Brought]:
+    session: Session, options: RelocationOptions, source: Ref, *, is_move: bool = False
+) -> Result[RelocationResult]:
     """Copy an entry to the place that the options name.
 
     Args:
-        removes: whether the entry is deleted afterwards.
+        is_move: whether the entry is deleted afterwards.
 
     Raises:
         ArgumentValueError: it would stay where it is, or belongs to this program itself.
@@ -72,42 +72,44 @@ def relocate_secret(
         raise old.operations.error(
             ArgumentValueError, "this service is reserved for FactoryWager's internal use", source.service
         )
-    new = _resolve_target(session, options, old, removes=removes)
+    new = _resolve_target(session, options, old, is_move=is_move)
     source_entry: SourceEntry | None = None
     try:
         session.run(new.operations.exists(new.ref))  # which also gives the store its name
         if new.ref == old.ref and new.operations.name == old.operations.name:
             raise ArgumentValueError("the source and the target are the same secret; nothing was changed")
-        if removes:
-            _require_lasting(session, new)
+        if is_move:
+            _require_persistent_store(session, new)
         if session.run(old.operations.find_protected(source.service, [source.name])):
             _require_protection(session, old, new)
             session.allow_protected([source])
         source_entry = session.run(read_source_entry(old))
         session.run(
-            require_fit(new.operations, [PlannedEntry(str(new.ref), new.ref, source_entry.value)], _advise_target)
+            require_within_limits(
+                new.operations, [PlannedEntry(str(new.ref), new.ref, source_entry.value)], _advise_target
+            )
         )
         kept, lost = session.run(fit_to_store(source_entry, new.operations))
-        runs = _describe_affected_runs(session, old, new) if removes else []
+        runs = _describe_affected_runs(session, old, new) if is_move else []
         protection_plan = _plan_target(session, new) if source_entry.is_protected else None
-        _confirm_losses(session, options, new, source_entry, lost if removes else [], protection_plan)
+        _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
         if options.dry_run:
-            _dry_run(session, old, new, source_entry, removes=removes)
+            _dry_run(session, old, new, source_entry, is_move=is_move)
         else:
             if source_entry.is_protected:
                 _prepare_target(session, old, new, protection_plan)
             session.run(write_entry_copy(kept, new))
             session.run(copy_leak_records(old, new))
-            if removes:
+            if is_move:
                 session.run(remove_source(old, source_entry, new))
     finally:
         if source_entry is not None:
             source_entry.wipe()
         if new.operations is not old.operations:
             new.operations.close()
-    session.get_cached(create_reported_set).update((each.operations.name, each.ref) for each in (old, new))
-    _warn_of_stale_references(session, old, new, removes=removes)
-    verb = ("renamed", "rename") if removes else ("copied", "copy")
+    session.get_cached(make_reported_entries).update((each.operations.name, each.ref) for each in (old, new))
+    _warn_of_stale_references(session, old, new, is_move=is_move)
+    verb = ("renamed", "rename") if is_move else ("copied", "copy")
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
         lambda: {
@@ -116,7 +118,7 @@ def relocate_secret(
             "lost": lost,
             "dry_run": options.dry_run,
         },
-        note=[f"{options.tense(*verb).capitalize()} {_describe_move(session, old, new)}{without}.", *runs],
+        note=[f"{options.past_or_would(*verb).capitalize()} {_describe_move(session, old, new)}{without}.", *runs],
     )
 
 
@@ -129,7 +131,7 @@ def _describe_move(session: Session, old: EntryLocation, new: EntryLocation) -> 
 
 
 def _resolve_target(
-    session: Session, options: RelocationOptions, old: EntryLocation, *, removes: bool
+    session: Session, options: RelocationOptions, old: EntryLocation, *, is_move: bool
 ) -> EntryLocation:
     """The entry's new place.  A plain name is one of the same service if it is renamed, else one as `set` stores it."""
     text, provider = options.target, None
@@ -138,7 +140,7 @@ def _resolve_target(
             f"to copy the value to the clipboard, run `fw get {format_command_argument(session, old.ref)} --copy`"
         )
         raise ArgumentValueError(
-            "missing destination: specify TARGET, --to-service or --to-store", hint=None if removes else clipboard
+            "missing destination: specify TARGET, --to-service or --to-store", hint=None if is_move else clipboard
         )
     if text is not None and is_reference(text):
         reference = parse(text)
@@ -149,7 +151,7 @@ def _resolve_target(
                 "its service or store"
             )
     else:
-        service = old.ref.service if removes or text is None else session.service
+        service = old.ref.service if is_move or text is None else session.service
         ref = Ref.of(options.to_service or service, text or old.ref.name)
     store = options.to_store or provider
     target_session = session if store is None else session.switch_store(store, session.open_store(store))
@@ -160,7 +162,7 @@ def _resolve_target(
             else resolve_for_storing(target_session, format_reference(ref))
         )
         is_respelled = (
-            removes and target_session is session and found == old.ref and not session.in_project
+            is_move and target_session is session and found == old.ref and not session.in_project
         )  # leaves no twin
         ref = ref if found is None or is_respelled else found
     return EntryLocation(old.operations if store is None else target_session.operations, ref)
@@ -170,7 +172,7 @@ def _advise_target(*_: object) -> str:
     return "choose another name, or a store without this limit, such as `--to-store vault`"
 
 
-def _require_lasting(session: Session, new: EntryLocation) -> None:
+def _require_persistent_store(session: Session, new: EntryLocation) -> None:
     """Reject a provider that says it forgets its entries.  The session itself rejects the memory store."""
     if not getattr(session.run(new.operations.serving(new.operations.terms())), "lasting", True):
         raise ArgumentValueError(
@@ -198,7 +200,7 @@ def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
     if not session.run(new.operations.exists(new.ref)):
         return None
     plan = session.run(plan_protection(new.operations, new.ref))
-    return plan if plan.readable else None
+    return plan if plan.plaintext_values else None
 
 
 def _prepare_target(
@@ -242,15 +244,15 @@ def _confirm_losses(
         if existing != source_entry.value:
             reasons.append(f"{escape_text(str(new))} already has a different value")
         existing.wipe()
-    if protection_plan is not None and (protection_plan.versions or protection_plan.runs):
+    if protection_plan is not None and (protection_plan.version_count or protection_plan.runs):
         reasons.append(f"protecting {escape_text(str(new))} deletes its previous versions and undo data")
-    if lost and any(is_protected(each.value) for each in source_entry.former):
+    if lost and any(is_protected(each.value) for each in source_entry.previous_versions):
         reasons.append(f"{' and '.join(lost)} would be lost: a protected version moves only with a protected secret")
     elif lost:
         reasons.append(f"the {new.operations.name} store cannot keep {' and '.join(lost)}")
     if not reasons or options.yes:
         return
-    if not session.at_terminal:
+    if not session.can_prompt_at_terminal:
         raise new.operations.error(
             ConflictError, f"{'; '.join(reasons)}; nothing was changed", hint="add --yes to continue anyway"
         )
@@ -259,20 +261,20 @@ def _confirm_losses(
 
 
 def _dry_run(
-    session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, removes: bool
+    session: Session, old: EntryLocation, new: EntryLocation, source_entry: SourceEntry, *, is_move: bool
 ) -> None:
     from ....model import Secret
 
     session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
-    if removes:
+    if is_move:
         session.run(old.operations.delete(old.ref))
 
 
-def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLocation, *, removes: bool) -> None:
+def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLocation, *, is_move: bool) -> None:
     """Name the places that the user has to change."""
     if is_same_store := new.operations.name == old.operations.name:
         warn_if_unused(session, new.ref)
-    if not removes:
+    if not is_move:
         return
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
     warn_of_referring_files(session, old.ref, instead=reference)
@@ -288,8 +290,17 @@ def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLo
         variable = declaration.variable
         advice = f"add {key} to its declaration"
         renamed = new.ref.name.upper().replace("-", "_")
-        is_free = is_variable(renamed) and entry_name(renamed) == new.ref.name and renamed not in manifest.declarations
-        if is_searched and is_free and declaration.entry == entry_name(variable) and "name" not in declaration.table:
+        is_free = (
+            looks_like_variable(renamed)
+            and variable_to_entry_name(renamed) == new.ref.name
+            and renamed not in manifest.declarations
+        )
+        if (
+            is_searched
+            and is_free
+            and declaration.entry == variable_to_entry_name(variable)
+            and "name" not in declaration.table
+        ):
             advice = f"rename the variable to {renamed} there and in your app, or keep {variable} and {advice}"
         session.output.warning(f"the manifest still reads {variable} from the old location; {advice}")
 

@@ -17,12 +17,12 @@ from ..naming import resolve_for_changing
 from .relocation import RelocationOptions, relocate_secret
 
 if TYPE_CHECKING:
-    from .documents import Brought
+    from .documents import RelocationResult
 
 
 class Options(RelocationOptions):
     pass
 
 
-def run(session: Session, options: Options) -> Result[Brought]:
-    return relocate_secret(session, options, resolve_for_changing(session, options.name), removes=True)
+def run(session: Session, options: Options) -> Result[RelocationResult]:
+    return relocate_secret(session, options, resolve_for_changing(session, options.name), is_move=True)

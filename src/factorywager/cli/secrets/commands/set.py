@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ....model import Ref
-    from ...documents import Stored
+    from ...documents import StoreResult
 
 
 class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
@@ -68,7 +68,7 @@ class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
         return self.generate or self.symbols is not None or self.words is not None
 
 
-def run(session: Session, options: Options) -> Result[Stored]:
+def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = resolve_for_storing(session, options.name)
     if not session.in_project:
         return _store_or_generate(session, options, ref, options.value)
@@ -84,10 +84,10 @@ def run(session: Session, options: Options) -> Result[Stored]:
 
 
 def _may_generate(options: Options) -> bool:
-    return options.generates or options.copies or options.show or options.lines is not None
+    return options.generates or options.uses_clipboard or options.show or options.lines is not None
 
 
-def _store_or_generate(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[Stored]:
+def _store_or_generate(session: Session, options: Options, ref: Ref, value: str | Secret | None) -> Result[StoreResult]:
     if _may_generate(options):
         from .generated import store_generated
 

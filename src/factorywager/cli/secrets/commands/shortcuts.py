@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from ....model import standard_names
-from ..naming import select_service
+from ..naming import select_writable_service
 
 if TYPE_CHECKING:
     from ...session import Session
 
 
-DATABASE_NAMES: Final = (*standard_names.DATABASE, *standard_names.MIGRATED_DATABASE)
+DATABASE_NAMES: Final = (*standard_names.DATABASE_ENTRIES, *standard_names.MIGRATED_DATABASE_ENTRIES)
 
 
 def find_shortcut_service(session: Session, names: Sequence[str]) -> str:
@@ -33,4 +33,4 @@ def find_shortcut_service(session: Session, names: Sequence[str]) -> str:
 
 def choose_service_to_write(session: Session, names: Sequence[str]) -> str:
     """`find_shortcut_service`, but never that of an inherited profile."""
-    return select_service(session, find_shortcut_service(session, names))
+    return select_writable_service(session, find_shortcut_service(session, names))

@@ -66,7 +66,7 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
     service = choose_service_to_write(session, DATABASE_NAMES)
     session.confirm_replacing({Ref(service, key): value for key, value in credentials.values().items()})
     session.run(database.store(session.operations, service, credentials))
-    names = list(standard_names.DATABASE)
+    names = list(standard_names.DATABASE_ENTRIES)
     return Result(
         lambda: {
             "service": service,
@@ -74,6 +74,6 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
             "stored": [] if options.dry_run else names,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('stored', 'store').capitalize()} {', '.join(names)} for service {service} in "
+        note=f"{options.past_or_would('stored', 'store').capitalize()} {', '.join(names)} for service {service} in "
         f"{describe_store(session.store)}.",
     )

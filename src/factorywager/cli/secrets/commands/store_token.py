@@ -16,13 +16,13 @@ from ..naming import resolve_fixed_name
 from .storing import store_value
 
 if TYPE_CHECKING:
-    from ...documents import Stored
+    from ...documents import StoreResult
 
 
 class Options(ConfirmedOptions):
     token: str | None = optional("TOKEN", "the token; - reads standard input")
 
 
-def run(session: Session, options: Options) -> Result[Stored]:
+def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = resolve_fixed_name(session, standard_names.API_TOKEN)
     return store_value(session, options, ref, options.token)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ....model import Ref
-    from ...documents import Stored
+    from ...documents import StoreResult
 
 
 def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
@@ -27,7 +27,7 @@ def read_value(session: Session, given: str | None, ref: Ref) -> Secret:
 
 def store_value(
     session: Session, options: ConfirmedOptions, ref: Ref, given: str | Secret | None, expires: datetime | None = None
-) -> Result[Stored]:
+) -> Result[StoreResult]:
     """Store one value, wherever it comes from."""
     value = given if isinstance(given, Secret) else read_value(session, given, ref)
     has_manifest = find_project(session, ref.service) is not None
@@ -50,6 +50,6 @@ def store_value(
             "stored": not options.dry_run,
             "dry_run": options.dry_run,
         },
-        note=f"{options.tense('stored', 'store').capitalize()} {label_secret(session, ref)} in "
+        note=f"{options.past_or_would('stored', 'store').capitalize()} {label_secret(session, ref)} in "
         f"{describe_store(session.store)}.",
     )

@@ -39,7 +39,7 @@ def offer_declaration_removal(session: Session, ref: Ref, *, may_ask: bool) -> D
         with suppress(FactoryWagerError):  # the warning's command explains it
             if (used := find_used_place(session, variable)) is not None and used.kind != "env":
                 return None  # `run` keeps working
-            asks = may_ask and session.at_terminal and manifest.requires(manifest.declarations[variable])
+            asks = may_ask and session.can_prompt_at_terminal and manifest.requires(manifest.declarations[variable])
             if asks and not has_any_value(session, variable):
                 plan = plan_declaration_removal(session, variable)
                 file = os.path.relpath(plan.change.path)

@@ -36,6 +36,6 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     several = f" with {len(keys)} keys" if keys[1:] else ""
     return make_team_result(
         session,
-        f"{options.tense('added', 'add').capitalize()} {name}{several}."
+        f"{options.past_or_would('added', 'add').capitalize()} {name}{several}."
         + ("" if options.dry_run else " Commit the team file to give them access."),
     )

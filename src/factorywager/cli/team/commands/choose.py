@@ -18,7 +18,7 @@ from .. import current
 from .list import label_team_secret
 
 if TYPE_CHECKING:
-    from ...documents import Stored
+    from ...documents import StoreResult
 
 
 class Options(DryRunOptions):
@@ -26,15 +26,15 @@ class Options(DryRunOptions):
     member: str = argument("MEMBER", "the member whose value to keep")
 
 
-def run(session: Session, options: Options) -> Result[Stored]:
+def run(session: Session, options: Options) -> Result[StoreResult]:
     team = current.team(session)
     exact, status = session.ref_to_write(options.name), session.run(team.status())
     conflicts = {ref for ref, _ in status.conflicts}
     candidates = list_candidates(session.switch_store(STORE, team.operations), options.name, reading=False)
     ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
-    session.run(team.choose(ref, options.member))
+    session.run(team.resolve_conflict(ref, options.member))
     label = label_team_secret(session, ref)
-    notes = [f"{options.tense('kept', 'keep').capitalize()} {options.member}'s value of {label}."]
+    notes = [f"{options.past_or_would('kept', 'keep').capitalize()} {options.member}'s value of {label}."]
     if ref in status.exposed:
         notes.append(
             "A removed member may know this value. Replace it with `fw rotate --store team "

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import Annotated, TypedDict
 
-from ...schemas import DryRun, Moment, Schema
+from ...schemas import DryRun, Schema, Timestamp
 
 
 class TeamMember(TypedDict):
     name: str
     key: Annotated[str, Schema(description="the member's public keys, one on each line")]
     added_by: str
-    since: Moment
+    since: Timestamp
 
 
 class FormerMember(TypedDict):
     name: str
-    left: Moment
+    left: Timestamp
 
 
 class TeamEntry(TypedDict):

@@ -31,7 +31,7 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
     session.run(current_team.team(session).init(name))
-    notes = [f"{options.tense('created', 'create').capitalize()} a team with {name} as its first member."]
+    notes = [f"{options.past_or_would('created', 'create').capitalize()} a team with {name} as its first member."]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 
 
@@ -55,6 +55,6 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
     except FactoryWagerError as error:  # the team is there, and its name must not be given again
         yield f"Could not add the team file to the manifest: {error}{f'; {error.hint}' if error.hint else ''}."
     else:
-        yield f"{options.tense('updated', 'update').capitalize()} {changed} to use the team file."
+        yield f"{options.past_or_would('updated', 'update').capitalize()} {changed} to use the team file."
         if not options.dry_run:
             yield "To share the project's secrets, run `fw team push`."

@@ -36,7 +36,9 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
 def make_team_result(session: Session, note: str | None = None) -> Result[TeamShown]:
     """The team as it is now."""
     team = session.run(current.team(session).status())
-    rows = [("member", line.names[0], line.at[:10], _shorten_key(key)) for line in team.members for key in line.publics]
+    rows = [
+        ("member", line.names[0], line.at[:10], _shorten_key(key)) for line in team.members for key in line.public_keys
+    ]
     rows += [("removed", line.names[0], line.at[:10], "-") for line in team.former]
     rows += [
         ("to rotate", label_team_secret(session, ref), "-", "a removed member may know this value")
@@ -80,7 +82,7 @@ def _document(session: Session, team: TeamStatus) -> TeamShown:
         "path": team.path,
         "me": team.me,
         "members": [
-            {"name": line.names[0], "key": "\n".join(line.publics), "added_by": line.by, "since": line.at}
+            {"name": line.names[0], "key": "\n".join(line.public_keys), "added_by": line.by, "since": line.at}
             for line in team.members
         ],
         "former": [{"name": line.names[0], "left": line.at} for line in team.former],

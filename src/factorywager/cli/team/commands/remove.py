@@ -26,6 +26,6 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     session.run(current.team(session).remove(options.name))
     return make_team_result(
         session,
-        f"{options.tense('removed', 'remove').capitalize()} {options.name}."
+        f"{options.past_or_would('removed', 'remove').capitalize()} {options.name}."
         + ("" if options.dry_run else " Commit the team file."),
     )

@@ -34,6 +34,6 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
     return Result(
         lambda: {"damaged": list(found), "dry_run": options.dry_run},
         text="\n".join(map(escape_text, found)) if found else None,
-        note=f"{options.tense('repaired', 'repair').capitalize()} the team file.",
+        note=f"{options.past_or_would('repaired', 'repair').capitalize()} the team file.",
         failure=failure,
     )

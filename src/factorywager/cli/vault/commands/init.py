@@ -43,8 +43,9 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
         return move_projects(session, options)
     if options.undo:
         raise ArgumentValueError("--undo needs --move-projects", hint="run `fw store init --move-projects --undo`")
-    mode = Mode(options.mode) if options.mode else session.make_vault(session.settings).access.keys.pin.mode()
+    mode = Mode(options.mode) if options.mode else session.make_vault(session.settings).access.keys.pin.default_mode()
     status = session.run(current.vault(session).init(mode, make_passphrase_prompt(session)))
     return make_status_result(
-        status, f"{options.tense('created', 'create').capitalize()} a vault in {status.path} (key mode: {mode})."
+        status,
+        f"{options.past_or_would('created', 'create').capitalize()} a vault in {status.path} (key mode: {mode}).",
     )

@@ -24,5 +24,9 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[VaultStatus]:
     forgotten = session.run(current.vault(session).lock())
     status = session.run(current.vault(session).status())
-    note = f"{options.tense('locked', 'lock').capitalize()} the vault." if forgotten else "The vault is already locked."
+    note = (
+        f"{options.past_or_would('locked', 'lock').capitalize()} the vault."
+        if forgotten
+        else "The vault is already locked."
+    )
     return make_status_result(status, note)

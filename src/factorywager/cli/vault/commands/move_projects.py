@@ -11,10 +11,10 @@ from ....errors import ArgumentValueError, CanceledError, ConflictError, NotFoun
 from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....stores.default_store import remember_keyring
-from ....stores.provider import is_native
+from ....stores.provider import is_system_keyring
 from ....stores.split import SplitKeyring, can_move
 from ....stores.vault.wire import Mode
-from ....system.files.private import make_directory
+from ....system.files.private import make_private_directory
 from ....system.files.store_changes import mark_change
 from ...results import Result
 from ...secrets.naming import list_project_services
@@ -33,7 +33,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
     with closing(session.providers.open_split(session.settings)) as store:
         if options.undo and not os.path.isdir(store.directory):
             raise NotFoundError("nothing to undo: no projects were moved to the vault")
-        operations, vault = session.operations_on(store), VaultOperations(session.operations_on(store.vault))
+        operations, vault = session.wrap_store(store), VaultOperations(session.wrap_store(store.vault))
         status = session.run(vault.status())
         if status.exists and status.mode is not Mode.SEALED and not options.undo:
             raise ConflictError(
@@ -59,13 +59,13 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
             remember_keyring(session.settings)  # first: a vault with entries would otherwise compete for the default
             if not status.exists:
                 session.run(vault.init(Mode.SEALED, None))
-            make_directory(store.directory)
+            make_private_directory(store.directory)
         try:
             for service in services:
                 session.run(move.move(service))
         finally:
             mark_change()
-            for ref in move.left:
+            for ref in move.undeleted_refs:
                 advice = describe_deletion("vault" if options.undo else store.name, ref)
                 session.output.warning(f"an old copy of {ref} was not deleted and is no longer used; {advice}")
         if options.undo:
@@ -83,7 +83,7 @@ def move_projects(session: Session, options: Options) -> Result[VaultStatus]:
 def _check_store(session: Session, options: Options) -> None:
     if options.mode not in (None, "sealed"):
         raise ArgumentValueError("--move-projects needs a sealed vault", hint="use --mode sealed")
-    if not is_native(name := session.run(session.operations.serving(session.operations.terms())).name):
+    if not is_system_keyring(name := session.run(session.operations.serving(session.operations.terms())).name):
         raise ArgumentValueError(
             f"--move-projects is for the system keyring, but the {name} store is in use",
             hint="run it on your desktop, without --store and FACTORYWAGER_STORE; if the vault is your default store, "
@@ -109,7 +109,7 @@ def _plan_move(session: Session, store: SplitKeyring, options: Options) -> tuple
 def _confirm(session: Session, options: Options) -> None:
     if options.yes:
         return
-    if not session.at_terminal:
+    if not session.can_prompt_at_terminal:
         raise ArgumentValueError("there is no terminal to confirm the move at", hint="add --yes")
     if not session.prompts.confirm("Continue?"):
         raise CanceledError("nothing was changed")

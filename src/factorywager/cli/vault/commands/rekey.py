@@ -49,7 +49,7 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
         session.output.warning(line)
     return make_status_result(
         status,
-        f"{options.tense('rekeyed', 'rekey').capitalize()} the vault in {status.path} (key mode: {new_mode}). "
+        f"{options.past_or_would('rekeyed', 'rekey').capitalize()} the vault in {status.path} (key mode: {new_mode}). "
         "Earlier copies of the vault still need the old key.",
     )
 

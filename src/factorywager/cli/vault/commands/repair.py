@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ....errors import CorruptError
-from ....model.home import default_home
+from ....model.home import default_vault_directory
 from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....records.vaults import has_vault, list_record_directories
@@ -35,7 +35,7 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[VaultRepair]:
     vault, result = current.vault(session), RepairResult(0)
     # a user of the system keyring may have records but no vault
-    repairs_vault = has_vault(default_home()) or not list_record_directories()
+    repairs_vault = has_vault(default_vault_directory()) or not list_record_directories()
     if repairs_vault:
         with make_step_progress(session.output) as progress:
             result = session.run(vault.repair(start_anew=options.start_anew, progress=progress))
@@ -59,7 +59,7 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
         answer += f" The damaged files were moved to {result.damaged_folder}."
     return Result(
         lambda: _document(result, records, dry_run=options.dry_run),
-        answer=answer,
+        summary=answer,
         text="\n".join(lines) if lines else None,
         failure=failure,
     )

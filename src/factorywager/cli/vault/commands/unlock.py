@@ -34,5 +34,5 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     if not options.dry_run:
         mark_change()  # a shell's hook could not read the project's values before
     return make_status_result(
-        status, f"{options.tense('unlocked', 'unlock').capitalize()} the vault for {options.span:,} seconds."
+        status, f"{options.past_or_would('unlocked', 'unlock').capitalize()} the vault for {options.span:,} seconds."
     )

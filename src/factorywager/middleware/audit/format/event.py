@@ -52,7 +52,7 @@ class AuditEvent(NamedTuple):
         return [*(Ref(self.service, name) for name in self._subject.get("names", ())), *reads]
 
     @property
-    def entries(self) -> str:
+    def entries_label(self) -> str:
         """The service and the entries, as people read them; of many, the first."""
         return "/".join(part for part in (self.service, join_first(self.names, _MAX_SHOWN)) if part)
 

@@ -41,12 +41,12 @@ class RecordDraft(NamedTuple):
     Attributes:
         op: the operation: a verb of the library, or something that is done to the log itself.
         members: the record's other JSON members, each preceded by a comma.
-        of: an object with the names of the entries, and other members that may name them; encrypted.
+        subject: an object with the names of the entries, and other members that may name them; encrypted.
     """
 
     op: str
     members: str = ""
-    of: str | None = None
+    subject: str | None = None
 
 
 def draft_record(op: str, members: Mapping[str, Any], of: Mapping[str, Any] | None = None) -> RecordDraft:
@@ -71,20 +71,20 @@ class LogRecord(NamedTuple):
     members: Mapping[str, Any]
 
 
-def encode_record(draft: RecordDraft, step: RatchetStep, previous_mac: bytes, time: int, *, clear: bool) -> bytes:
+def encode_record(draft: RecordDraft, step: RatchetStep, previous_mac: bytes, time: int, *, clear_names: bool) -> bytes:
     """A record's line, without its line break.
 
     Args:
         previous_mac: the code of the record before.
         time: microseconds since 1970.
-        clear: do not encrypt ``of``.
+        clear_names: do not encrypt ``of``.
     """
     number, _, keys = step
     key = keys[:KEY_BYTES]
     op, members, subject = draft
     if subject is None:
         subject_member = ""
-    elif clear:
+    elif clear_names:
         subject_member = f',"of":{subject}'
     else:
         subject_member = f',"of":"{_encrypt_names(subject, key, time)}"'

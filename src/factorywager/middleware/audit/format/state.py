@@ -26,14 +26,14 @@ ON: Final = 1
 REQUIRED: Final = 2  # an operation that cannot be recorded is rejected
 CLEAR_NAMES: Final = 4  # names are not encrypted
 DURABLE: Final = 8  # the record of a change is on the disk before the change is reported as done
-CHOICES: Final = MappingProxyType({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
+FLAGS_BY_NAME: Final = MappingProxyType({"required": REQUIRED, "clear names": CLEAR_NAMES, "durable": DURABLE})
 
 
 class LogState(NamedTuple):
     """The end of a log, and its options.
 
     Attributes:
-        log: its ID, 16 hexadecimal digits.
+        log_id: its ID, 16 hexadecimal digits.
         step: the keys of the next record.
         last_mac: the MAC of the last record.
         segment: the number of the current segment file.
@@ -44,7 +44,7 @@ class LogState(NamedTuple):
         store: the name of the store that has the log's first seed.
     """
 
-    log: str
+    log_id: str
     step: RatchetStep
     last_mac: bytes
     segment: int
@@ -55,7 +55,7 @@ class LogState(NamedTuple):
     store: str
 
     @property
-    def on(self) -> bool:
+    def is_enabled(self) -> bool:
         """Whether operations are recorded."""
         return bool(self.flags & ON)
 

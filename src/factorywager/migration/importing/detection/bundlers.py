@@ -12,11 +12,11 @@ from .tree import Caveat, LoaderUse, join_paths
 _DEFINES: Final = r"\bdefine[\"']?\s*[:=]\s*|\b(?:(?:Define|Environment)Plugin|(?<![.\w])(?:replace|define))\s*(?=\()"
 _NEXT_DEFINES: Final = r"\b(?:env|publicRuntimeConfig)\s*:\s*"
 # process.env as a value: not one of its variables, a key in quotes, or the source of a destructuring
-_WHOLE: Final = r"(?<![\"'`])(?<!\} = )\bprocess\.env\b(?!\s*(?:\??\.|\[|=[^=]))"
-_EVERY_KEY: Final = re.compile(rf"(?:\bin |Object\.(?:keys|entries)\()(?={_WHOLE})")
-_SELECTS: Final = re.compile(r"\.(?:filter|startsWith|test|match|includes)\(|\bpick\w*\(")
+_WHOLE_PROCESS_ENV: Final = r"(?<![\"'`])(?<!\} = )\bprocess\.env\b(?!\s*(?:\??\.|\[|=[^=]))"
+_EVERY_KEY: Final = re.compile(rf"(?:\bin |Object\.(?:keys|entries)\()(?={_WHOLE_PROCESS_ENV})")
+_FILTER_CALL: Final = re.compile(r"\.(?:filter|startsWith|test|match|includes)\(|\bpick\w*\(")
 _DEFINES_KEY: Final = r"`(?:process|import\.meta)\.env\.\$\{|[\"'](?:process|import\.meta)\.env\.[\"']\s*\+"
-_LOOP: Final = 300  # characters in which a loop shows that it selects
+_MAX_LOOP_LENGTH: Final = 300  # characters in which a loop shows that it selects
 
 _BUNDLED: Final = Caveat(
     "{evidence} copies the whole environment into the bundle, so a build under `fw run` publishes the secrets from "
@@ -38,7 +38,7 @@ def _bundles_environment(source: SourceFile) -> bool:
     is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))
     for value in source.find_after(f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES, ",;\n"):
         for each in (value, *source.find_definitions(value.replace("...", " "))):
-            if re.search(_WHOLE, each) and not _SELECTS.search(each):
+            if re.search(_WHOLE_PROCESS_ENV, each) and not _FILTER_CALL.search(each):
                 return True
-    loops = (source.text[found.end() : found.end() + _LOOP] for found in _EVERY_KEY.finditer(source.text))
-    return any(re.search(_DEFINES_KEY, loop) and not _SELECTS.search(loop) for loop in loops)
+    loops = (source.text[found.end() : found.end() + _MAX_LOOP_LENGTH] for found in _EVERY_KEY.finditer(source.text))
+    return any(re.search(_DEFINES_KEY, loop) and not _FILTER_CALL.search(loop) for loop in loops)

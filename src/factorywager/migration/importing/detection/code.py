@@ -22,13 +22,13 @@ STANDARD_FILES: Final = (
 _LoaderCalls = Iterator[tuple[str, tuple[str, ...]]]
 
 # Each alternative is searched on its own: a pattern that begins with a literal is many times faster.
-_HINTS: Final = (
+_PREFILTER_PATTERNS: Final = (
     re.compile(rb"\.env(?<![\w)\]?]\.env)(?!\w)"),
     re.compile(rb"\.env[\"'`](?<!process\.env.)"),
     re.compile(rb"otenv"),
     re.compile(rb"process\.env(?![.\[\w])"),
 )
-_WORDS: Final[Mapping[str, tuple[bytes, ...]]] = {
+_PREFILTER_WORDS: Final[Mapping[str, tuple[bytes, ...]]] = {
     "node": (b"loadEnv", b"ConfigModule.forRoot", b"envDir", b"Bun.", b"bun:", b"EnvironmentPlugin"),
     "python": (b"import environ", b"read_env", b"decouple", b"BaseSettings"),
     "go": (b"viper", b"gotenv"),
@@ -59,13 +59,15 @@ _OVERRIDDEN: Final = Caveat(
 _UNEXPANDED: Final = Caveat(
     "{evidence} lets {file} override the environment, and does not expand references; load it without overriding",
     "obstacle",
-    references=".",
+    reference_pattern=".",
 )
 
 
-def may_load(language: str, raw: bytes) -> bool:
+def may_load_dotenv(language: str, raw: bytes) -> bool:
     """A quick test that rules out most files."""
-    return any(hint.search(raw) for hint in _HINTS) or any(word in raw for word in _WORDS.get(language, ()))
+    return any(hint.search(raw) for hint in _PREFILTER_PATTERNS) or any(
+        word in raw for word in _PREFILTER_WORDS.get(language, ())
+    )
 
 
 def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from .code import MODE_FILES, STANDARD_FILES
-from .paths import clean_path
+from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths
 
 _LoaderCommands = Iterator[
@@ -46,12 +46,14 @@ _SOURCED: Final = Caveat(
     "that is already set in your shell takes precedence",
     "advice",
 )
-_TASK: Final = "{evidence} has it in a template, and Task does not expand references in {file}; write $NAME there"
+_TASKFILE_CAVEAT_TEXT: Final = (
+    "{evidence} has it in a template, and Task does not expand references in {file}; write $NAME there"
+)
 # The manifest calls these foreman, as they read the file alike, but they are not written in Ruby.
 PROCFILE_RUNNER: Final = Caveat(
     "{evidence} uses a Procfile runner that does not expand references in {file}; use foreman, or give it another file",
     "obstacle",
-    references=".",
+    reference_pattern=".",
 )
 
 
@@ -103,7 +105,7 @@ def _locate(tree: RepositoryTree, folders: list[str], words: list[str]) -> tuple
     paths: list[str] = []
     for word in words:
         plain = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
-        name = clean_path(re.sub(r"\$\([^()]*\)|\{\{.*?\}\}", "*", plain).replace('"', ""))
+        name = parse_dotenv_path(re.sub(r"\$\([^()]*\)|\{\{.*?\}\}", "*", plain).replace('"', ""))
         if name is not None:
             paths += tree.find_first(folders, re.sub(r".*\*[^/]*/", "", name))
     return tuple(paths)
@@ -126,7 +128,7 @@ def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str
             yield LoaderUse("dotenvy", path, paths or tree.find_upward(folder))
     elif name.startswith("Taskfile"):
         names = "|".join(set(re.findall(r"[{ (]\.(\w+)", " ".join(re.findall(r"\{\{[^{}\n]*", text)))))
-        caveat = Caveat(_TASK, "obstacle", references=f"(?:{names})=")
+        caveat = Caveat(_TASKFILE_CAVEAT_TEXT, "obstacle", reference_pattern=f"(?:{names})=")
         yield LoaderUse("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat)
     elif name == ".envrc":
         for word in re.findall(r"(?m)(?:^|[;&|]|then)[ \t]*dotenv(?:_if_exists)?\b[ \t]*([^\s;]*)", text):

@@ -11,7 +11,7 @@ from typing import Any, Final
 from ....errors import CorruptError
 from ....formats.compose import list_definitions, list_values
 from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
-from .paths import clean_path
+from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
 
 _COMPOSE: Final = re.compile(r"(?:[\w.-]*[.-])?compose(?:[._-][\w.-]+)?\.ya?ml")
@@ -60,7 +60,7 @@ def _expand(word: object) -> str:
 
 
 def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
-    names = filter(None, (clean_path(_expand(word)) for word in words))
+    names = filter(None, (parse_dotenv_path(_expand(word)) for word in words))
     return join_paths(folder, (re.sub(r".*\*[^/]*/", "", name) for name in names))
 
 

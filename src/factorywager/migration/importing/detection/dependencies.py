@@ -71,7 +71,7 @@ _LIBRARIES: Final[Mapping[str, _LoaderTable]] = {
 _VARIANTS: Final[Mapping[str, tuple[str, ...]]] = {"python": ("dotenv-values", "starlette")}
 
 _PYTHON_FILE: Final = re.compile(r"pyproject\.toml|Pipfile|setup\.(?:py|cfg)|[\w.-]*requirements[\w.-]*\.(?:txt|in)")
-_NAMES: Final[Mapping[str, tuple[str, str]]] = {
+_DEPENDENCY_PATTERNS: Final[Mapping[str, tuple[str, str]]] = {
     "Gemfile": ("ruby", r"""(?m)^[ \t]*gem[ (]+["']([\w-]+)"""),
     "go.mod": ("go", r"(?m)^(?:require)?[ \t]+(\S+) v\S+$"),
     "Cargo.toml": ("rust", r"(?m)^(?:\[[\w.-]*dependencies\.)?([\w-]+)(?: *=|\.workspace|\])"),
@@ -111,8 +111,8 @@ def read_package(tree: RepositoryTree, folder: str, name: str) -> PackageManifes
     """A dependency manifest; ``None`` if the file is something else."""
     if name in ("package.json", "composer.json"):
         return _read_json(tree, os.path.join(folder, name))
-    if name in _NAMES:
-        path, (language, pattern) = os.path.join(folder, name), _NAMES[name]
+    if name in _DEPENDENCY_PATTERNS:
+        path, (language, pattern) = os.path.join(folder, name), _DEPENDENCY_PATTERNS[name]
         return PackageManifest(path, folder, language, dict.fromkeys(re.findall(pattern, tree.read_text(path)), ""))
     listed = name.endswith(".txt") and os.path.basename(folder) == "requirements"
     if listed or _PYTHON_FILE.fullmatch(name):

@@ -29,7 +29,7 @@ _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
 _LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
 _USES_FW: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
-_RUNS: Final = re.compile(
+_RUNS_COMMAND: Final = re.compile(
     r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"
 )
 
@@ -149,7 +149,7 @@ def _find_words(
             if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
                 continue
             is_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
-            if has_strings and not is_string and not _RUNS.search(command):
+            if has_strings and not is_string and not _RUNS_COMMAND.search(command):
                 continue
             is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
             if not (is_copied_to or _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after)):
@@ -178,7 +178,7 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
 
 def _is_loader(tree: RepositoryTree, path: str, statement: str) -> bool:
     if path.rpartition(".")[2] in LANGUAGES:  # the loader may get the name through any variable
-        return not _RUNS.search(statement.rpartition("\n")[2])
+        return not _RUNS_COMMAND.search(statement.rpartition("\n")[2])
     if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
         return True  # `find_compose_uses` has judged it
     return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))

@@ -52,7 +52,7 @@ def mask_variables(written: str) -> str:
     return re.sub(r"\*+", "*", _PLACEHOLDER.sub("*", written))
 
 
-def clean_path(written: str) -> str | None:
+def parse_dotenv_path(written: str) -> str | None:
     """As `mask_variables`; ``None`` unless the path names a dotenv file."""
     path = mask_variables(written)
     name = path.rpartition("/")[2]
@@ -113,7 +113,7 @@ class SourceFile:
         """The dotenv files that an expression names, directly or through variables."""
         paths: list[str] = []
         for found in _STRING.finditer(expression):
-            name = clean_path(found[2])
+            name = parse_dotenv_path(found[2])
             if name is not None and len(paths) < _MAX_MATCHES:
                 if re.match(r"\s*\+", expression[found.end() : found.end() + 20]) and not name.endswith("*"):
                     name += "*"

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from ....project.dotenv.loaders import LOADERS
-from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load
+from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script
 from .containers import find_compose_uses
 from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
@@ -60,7 +60,9 @@ def _read_file(tree: RepositoryTree, folder: str, name: str) -> Iterator[LoaderU
     path = f"{folder}{os.sep}{name}"
     extension = name.rpartition(".")[2]
     if extension in LANGUAGES and "." in name:
-        if not name.endswith((".min.js", ".d.ts")) and may_load(LANGUAGES[extension], raw := tree.read_code(path)):
+        if not name.endswith((".min.js", ".d.ts")) and may_load_dotenv(
+            LANGUAGES[extension], raw := tree.read_code(path)
+        ):
             source = SourceFile(tree, path, decode_text(raw))
             yield from find_code_uses(LANGUAGES[extension], source)
     elif is_script(name) or (name == "config.toml" and os.path.basename(folder) == "supabase"):
@@ -74,7 +76,7 @@ def _read_file(tree: RepositoryTree, folder: str, name: str) -> Iterator[LoaderU
         if program := re.match(rb"#!.*(node|python|php|ruby|sh)", raw):
             if program[1] == b"sh":
                 yield from find_script_uses(tree, path, decode_text(raw))
-            elif may_load(language := program[1].decode(), raw):
+            elif may_load_dotenv(language := program[1].decode(), raw):
                 yield from find_code_uses(language, SourceFile(tree, path, decode_text(raw)))
 
 
@@ -121,5 +123,5 @@ def _add_node_options_caveats(
     for index, use in enumerate(uses):
         package = next(filter(None, map(dropping.get, tree.list_parents(os.path.dirname(use.evidence)))), None)
         if package and use.loader not in ("", "foreman") and LOADERS[use.loader].preloadable and not use.caveat:
-            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=package), references="."))
+            uses[index] = use._replace(caveat=Caveat(_NODE_OPTIONS.format(package=package), reference_pattern="."))
     return uses

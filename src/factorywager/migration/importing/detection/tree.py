@@ -11,7 +11,7 @@ from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
-from ....project.dotenv.layout import is_searched
+from ....project.dotenv.layout import should_search_folder
 from ....system.files.descriptor import is_link
 from ....system.files.reading import read_regular_file
 
@@ -34,12 +34,12 @@ class Caveat(NamedTuple):
     Attributes:
         text: for the user, with ``{evidence}`` and ``{file}`` in place of the names.
         kind: an ``obstacle`` keeps the secret in its file; `check` repeats every kind except ``advice``.
-        references: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
+        reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
     """
 
     text: str
     kind: Literal["warning", "advice", "obstacle"] = "warning"
-    references: str = ""
+    reference_pattern: str = ""
 
 
 class LoaderUse(NamedTuple):
@@ -124,7 +124,7 @@ class RepositoryTree:
             self.folders[folder] = sorted(files)
             paths = [os.path.join(folder, name) for name in files if is_dotenv_name(name)]
             self._dotenv[folder] = [path for path in paths if not os.path.isdir(path)]
-            queue += [os.path.join(folder, name) for name in sorted(subfolders) if is_searched(name)]
+            queue += [os.path.join(folder, name) for name in sorted(subfolders) if should_search_folder(name)]
         self.is_partial = entries_left <= 0
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:

@@ -12,7 +12,7 @@ from typing import Final
 from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import BLANK, LanguageSyntax, LinePositions, StringSyntax, blank_non_code
 
-_SLASHES: Final = (("//", "\n"), ("/*", "*/"))
+_C_COMMENTS: Final = (("//", "\n"), ("/*", "*/"))
 _TEXT: Final = rf"\s*(?P<mark>[\"'])(?P<text>{BLANK}+)(?P=mark)"
 # code after a read that lets the program go on without the variable
 _FALLBACK: Final = re.compile(
@@ -39,33 +39,33 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
                 is_optional = (
                     optional_pattern.search(found["how"]) is not None or _FALLBACK.match(code, found.end()) is not None
                 )
-                yield EnvRead(name, *lines.place(found.start("text")), optional=is_optional)
+                yield EnvRead(name, *lines.line_and_column(found.start("text")), optional=is_optional)
 
     return find_reads
 
 
 php = _make_reader(
     LanguageSyntax(
-        (*_SLASHES, ("#", "\n")), (StringSyntax('"'), StringSyntax("'"))
+        (*_C_COMMENTS, ("#", "\n")), (StringSyntax('"'), StringSyntax("'"))
     ),  # on one line, as an apostrophe of HTML ends there
     r"(?<![\w$>:])(?:getenv|env)\(|\$_ENV\[",
 )
 java = _make_reader(
-    LanguageSyntax(_SLASHES, (StringSyntax('"'), StringSyntax("'"))),
+    LanguageSyntax(_C_COMMENTS, (StringSyntax('"'), StringSyntax("'"))),
     r"\bSystem\.getenv\((?:\)\s*(?:\.\s*(?:get|getOrDefault|containsKey)\(|\[))?",
     "containsKey",
 )
 csharp = _make_reader(
-    LanguageSyntax(_SLASHES, (StringSyntax('"'), StringSyntax("'"))), r"\bEnvironment\.GetEnvironmentVariable\("
+    LanguageSyntax(_C_COMMENTS, (StringSyntax('"'), StringSyntax("'"))), r"\bEnvironment\.GetEnvironmentVariable\("
 )
 # an apostrophe begins a lifetime in Rust
 rust = _make_reader(
-    LanguageSyntax(_SLASHES, (StringSyntax('"', lines=True),)),
+    LanguageSyntax(_C_COMMENTS, (StringSyntax('"', is_multiline=True),)),
     r"\b(?:env|dotenvy?)::var(?:_os)?\(|(?<!\w)(?:option_)?env!\(|#\[(?:arg|clap|structopt)\([^\]\n]{0,300}?\benv\s*=",
     "option_env|var_os|=$",  # an option of clap's may be on the command line instead
 )
 elixir = _make_reader(
-    LanguageSyntax((("#", "\n"),), (StringSyntax('"', lines=True, code="#{"),)),
+    LanguageSyntax((("#", "\n"),), (StringSyntax('"', is_multiline=True, interpolation_start="#{"),)),
     r"\bSystem\.(?:get_env|fetch_env!?)\(",
     "get_env|env\\(",
 )

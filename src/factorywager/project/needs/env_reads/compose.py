@@ -32,13 +32,13 @@ def find_reads(text: str, file: str = "compose.yaml") -> Iterator[EnvRead]:
             written = text.find(found[0], search_from, value.end)  # not there if it is written with escapes
             search_from = search_from if written < 0 else written + len(found[0])
             if found[group] is not None:
-                place = places.place(offset if written < 0 else written + found.start(group) - found.start())
+                place = places.line_and_column(offset if written < 0 else written + found.start(group) - found.start())
                 yield EnvRead(found[group], *place, optional=(found["how"] or "").removeprefix(":") in ("-", "+"))
     passed_names = {
         name.at: name for name in _find_names(documents) if isinstance(name, YamlText) and VARIABLE_NAME.fullmatch(name)
     }
     for offset, name in sorted(passed_names.items()):
-        yield EnvRead(str(name), *places.place(offset))
+        yield EnvRead(str(name), *places.line_and_column(offset))
 
 
 def list_included_files(text: str, file: str) -> Iterator[str]:

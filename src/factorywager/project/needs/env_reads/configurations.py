@@ -39,4 +39,6 @@ def _find_reads(pattern: re.Pattern[str], text: str) -> Iterator[EnvRead]:
     lines = LinePositions(text)
     for found in pattern.finditer(text):
         how = found["how"] or ""
-        yield EnvRead(found["name"], *lines.place(found.start("name")), optional=how == ":" or "default:" in how)
+        yield EnvRead(
+            found["name"], *lines.line_and_column(found.start("name")), optional=how == ":" or "default:" in how
+        )

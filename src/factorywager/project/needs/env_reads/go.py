@@ -37,16 +37,16 @@ def find_reads(text: str) -> Iterator[EnvRead]:
         if group == "name":
             name = constants.get(name, "")
         if VARIABLE_NAME.fullmatch(name):
-            yield EnvRead(name, *lines.place(found.start(group)), optional=found["how"] == "LookupEnv")
+            yield EnvRead(name, *lines.line_and_column(found.start(group)), optional=found["how"] == "LookupEnv")
     for found in _EXPANDED.finditer(code):
         for match in _IN_TEXT.finditer(text, *found.span(2)):
-            yield EnvRead(match[1] or match[2], *lines.place(match.start(match.lastindex or 0)))
+            yield EnvRead(match[1] or match[2], *lines.line_and_column(match.start(match.lastindex or 0)))
     for found in _LISTED.finditer(code):  # the command line may have them instead
         for match in _STRING.finditer(code, *found.span(1)):
-            yield EnvRead(text[match.start(1) : match.end(1)], *lines.place(match.start(1)), optional=True)
+            yield EnvRead(text[match.start(1) : match.end(1)], *lines.line_and_column(match.start(1)), optional=True)
     for tag in _TAG.finditer(code):
         written = text[tag.start(1) : tag.end(1)]
         for found in _IN_TAG.finditer(written):
             is_required = "required" in found[2] or "notEmpty" in found[2] or 'required:"true"' in written
             optional = not is_required or "default:" in written.lower()
-            yield EnvRead(found[1], *lines.place(tag.start(1) + found.start(1)), optional=optional)
+            yield EnvRead(found[1], *lines.line_and_column(tag.start(1) + found.start(1)), optional=optional)

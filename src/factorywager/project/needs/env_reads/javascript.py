@@ -45,7 +45,9 @@ _OPTIONAL_MARKER: Final = re.compile(r"\b(?:optional|nullish|default|devDefault|
 _ASSIGNMENT: Final = re.compile(r"\s*(?:=(?![=>])|\+=)")
 _FALLBACK: Final = re.compile(r"\s*\)?\s*(?:\?\?|\|\||\?[^.?])|\s*(?:[=!]==?)")
 _DELETED: Final = re.compile(r"\bdelete\s+\Z")
-_BUNDLERS: Final = frozenset(("MODE", "BASE_URL", "PROD", "DEV", "SSR"))  # Vite sets them (vite.dev, "Env Variables")
+_VITE_BUILT_INS: Final = frozenset(
+    ("MODE", "BASE_URL", "PROD", "DEV", "SSR")
+)  # Vite sets them (vite.dev, "Env Variables")
 
 
 def find_reads(text: str) -> Iterator[EnvRead]:
@@ -58,14 +60,14 @@ def find_reads(text: str) -> Iterator[EnvRead]:
         module = text[found.start("module") : found.end("module")]
         for part in _NAME.finditer(found[1]):
             if module in _STATIC_ENV_MODULES:
-                yield EnvRead(part[1], *lines.place(found.start(1) + part.start(1)))
+                yield EnvRead(part[1], *lines.line_and_column(found.start(1) + part.start(1)))
             elif module in _ENV_OBJECT_MODULES and part[1] == "env":
                 yield from _find_alias_reads(part[2] or part[1], text, code, lines)
     for found in _ALIAS.finditer(code):
         yield from _find_alias_reads(found["name"] or found["other"] or "env", text, code, lines)
     for found in _DESTRUCTURING.finditer(code):
         for part in _PART.finditer(found[1]):
-            yield EnvRead(part[1], *lines.place(found.start(1) + part.start(1)), optional=part[2] is not None)
+            yield EnvRead(part[1], *lines.line_and_column(found.start(1) + part.start(1)), optional=part[2] is not None)
     yield from _find_schema_reads(code, lines)
 
 
@@ -73,7 +75,7 @@ def _find_schema_reads(code: str, lines: LinePositions) -> Iterator[EnvRead]:
     """The names that a library checks, if it gets the whole environment."""
     for found in _SCHEMA_FIELD.finditer(code) if _WHOLE_ENVIRONMENT.search(code) else ():
         optional = _OPTIONAL_MARKER.search(found["rest"]) is not None
-        yield EnvRead(found["name"], *lines.place(found.start("name")), optional=optional)
+        yield EnvRead(found["name"], *lines.line_and_column(found.start("name")), optional=optional)
 
 
 def _find_alias_reads(alias: str, text: str, code: str, lines: LinePositions) -> Iterator[EnvRead]:
@@ -91,8 +93,8 @@ def _find_reads(pattern: re.Pattern[str], text: str, code: str, lines: LinePosit
             for begin, end, has_default in find_string_values(found[group], code, found.start()):
                 if UPPERCASE_NAME.fullmatch(text[begin:end]):
                     is_optional = optional or has_default or _FALLBACK.match(code, end + 1) is not None
-                    yield EnvRead(text[begin:end], *lines.place(begin), optional=is_optional)
+                    yield EnvRead(text[begin:end], *lines.line_and_column(begin), optional=is_optional)
             continue
         name = text[slice(*found.span(group))]
-        if "import.meta" not in found[0] or name not in _BUNDLERS:
-            yield EnvRead(name, *lines.place(found.start(group)), optional=optional)
+        if "import.meta" not in found[0] or name not in _VITE_BUILT_INS:
+            yield EnvRead(name, *lines.line_and_column(found.start(group)), optional=optional)

@@ -19,7 +19,7 @@ from .quoting import LinePositions
 from .settings_classes import TYPES, SettingsClasses
 
 _METHODS: Final = {"get": 1, "pop": 1, "setdefault": 0, "__getitem__": 9}  # the argument after which it is optional
-_READERS: Final = {  # the types of what django-environ's and environs' methods return
+_TYPE_BY_READER_METHOD: Final = {  # the types of what django-environ's and environs' methods return
     "int": "int",
     "float": "float",
     "bool": "bool",
@@ -41,7 +41,7 @@ _DEFAULT_VARIABLES: Final = {
     **dict.fromkeys(("channels", "channels_url"), "CHANNELS_URL"),
 }
 # one of these is in every file with a read
-_MENTIONED: Final = (
+_PREFILTER_WORDS: Final = (
     "environ",
     "getenv",
     "BaseSettings",
@@ -63,7 +63,7 @@ _LIBRARY_FUNCTIONS: Final = (
 
 def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read; a file that is not Python has none."""
-    if not any(word in text for word in _MENTIONED):
+    if not any(word in text for word in _PREFILTER_WORDS):
         return
     try:
         with warnings.catch_warnings():
@@ -95,7 +95,7 @@ def find_notebook_reads(text: str) -> Iterator[EnvRead]:
             if found < 0:
                 found = text.find(json.dumps(line, ensure_ascii=False)[1:-1], offset)
             offset = max(offset, found)
-            line_numbers.append(lines.place(offset)[0])
+            line_numbers.append(lines.line_and_column(offset)[0])
         code = "".join("pass\n" if line.lstrip().startswith(("%", "!")) else line for line in source)
         for use in find_reads(code):
             yield use._replace(line=line_numbers[use.line - 1])
@@ -205,11 +205,13 @@ class PythonModule:
             scheme = self._find_scheme(node)
             cast = _find_cast(node) or (TYPES.get(getattr(scheme[0], "id", "")) if scheme else None)
             yield from self._read_first_argument(node, optional=_has_default(node) or len(scheme) > 1, type=cast)
-        elif method in _READERS:
-            yield from self._read_first_argument(node, optional=_has_default(node), type=_READERS[method])
+        elif method in _TYPE_BY_READER_METHOD:
+            yield from self._read_first_argument(node, optional=_has_default(node), type=_TYPE_BY_READER_METHOD[method])
             if not node.args and method in _DEFAULT_VARIABLES and not any(each.arg == "var" for each in node.keywords):
                 unnamed = self._prefix(node) + _DEFAULT_VARIABLES[method]
-                yield EnvRead(unnamed, node.lineno, node.col_offset + 1, _has_default(node), _READERS[method])
+                yield EnvRead(
+                    unnamed, node.lineno, node.col_offset + 1, _has_default(node), _TYPE_BY_READER_METHOD[method]
+                )
         elif dotted_name == "dj_database_url.config" and not node.args:
             yield EnvRead("DATABASE_URL", node.lineno, node.col_offset + 1, True, "url")
         elif (

@@ -21,7 +21,7 @@ def find_possible_values(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, PossibleV
     calls: dict[str, list[ast.Call]] = {}
     lists: dict[str, ast.expr] = {}
     for node in nodes:
-        if isinstance(node, ast.Call) and (function := _name_function(node.func)):
+        if isinstance(node, ast.Call) and (function := _get_function_name(node.func)):
             calls.setdefault(function, []).append(node)
         elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
             lists[node.targets[0].id] = node.value
@@ -50,7 +50,7 @@ def _find_bindings(
             yield loop.target.id, [(each, False) for each in getattr(iterable, "elts", ())]
 
 
-def _name_function(function: ast.expr) -> str:
+def _get_function_name(function: ast.expr) -> str:
     """The name of a function, or of a method of the same object, after ``self.``; empty for others."""
     if isinstance(function, ast.Attribute) and getattr(function.value, "id", "") in ("self", "cls"):
         return f"self.{function.attr}"

@@ -24,14 +24,14 @@ class StringSyntax(NamedTuple):
     Attributes:
         delimiter: the text at its beginning and its end.
         escapes: whether a backslash escapes the next character.
-        lines: whether it may have several lines; if not, a line's end ends it, as a mark may be an apostrophe.
-        code: the text that begins code within it, with its brace; empty if it holds no code.
+        is_multiline: whether it may have several lines; if not, a line's end ends it, as a mark may be an apostrophe.
+        interpolation_start: the text that begins code within it, with its brace; empty if it holds no code.
     """
 
     delimiter: str
     escapes: bool = True
-    lines: bool = False
-    code: str = ""
+    is_multiline: bool = False
+    interpolation_start: str = ""
 
 
 class LanguageSyntax(NamedTuple):
@@ -53,15 +53,20 @@ _BEFORE_REGEX: Final = re.compile(r"(?:^|[(,=:\[!&|?{};+\-*%~^<>]|\b(?:return|ty
 
 JAVASCRIPT: Final = LanguageSyntax(
     (("//", "\n"), ("/*", "*/"), ("<!--", "-->")),
-    (StringSyntax('"'), StringSyntax("'"), StringSyntax("`", lines=True, code="${")),
+    (StringSyntax('"'), StringSyntax("'"), StringSyntax("`", is_multiline=True, interpolation_start="${")),
     re.compile(r"/(?![/*])(?:[^/\\\n\[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+/"),
 )
 GO: Final = LanguageSyntax(
-    (("//", "\n"), ("/*", "*/")), (StringSyntax('"'), StringSyntax("`", escapes=False, lines=True), StringSyntax("'"))
+    (("//", "\n"), ("/*", "*/")),
+    (StringSyntax('"'), StringSyntax("`", escapes=False, is_multiline=True), StringSyntax("'")),
 )
 RUBY: Final = LanguageSyntax(
     (("\n=begin", "\n=end"), ("#", "\n")),
-    (StringSyntax('"', lines=True, code="#{"), StringSyntax("'", lines=True), StringSyntax("`", code="#{")),
+    (
+        StringSyntax('"', is_multiline=True, interpolation_start="#{"),
+        StringSyntax("'", is_multiline=True),
+        StringSyntax("`", interpolation_start="#{"),
+    ),
 )
 
 
@@ -116,8 +121,8 @@ def _compile_string_ends(quote: StringSyntax) -> re.Pattern[str]:
     """The marks that end a part of a string: its own, code, or the line's end if it has only one line."""
     ends = [
         re.escape(quote.delimiter),
-        *([re.escape(quote.code)] if quote.code else []),
-        *([] if quote.lines else ["\n"]),
+        *([re.escape(quote.interpolation_start)] if quote.interpolation_start else []),
+        *([] if quote.is_multiline else ["\n"]),
     ]
     return re.compile(("" if not quote.escapes else r"(?P<escape>\\[\s\S])|") + "|".join(ends))
 
@@ -150,6 +155,6 @@ class LinePositions:
     def __init__(self, text: str) -> None:
         self._begins = [0, *(match.end() for match in re.finditer("\n", text))]
 
-    def place(self, offset: int) -> tuple[int, int]:
+    def line_and_column(self, offset: int) -> tuple[int, int]:
         line = bisect_right(self._begins, offset)
         return line, offset - self._begins[line - 1] + 1

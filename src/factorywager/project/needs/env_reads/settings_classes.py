@@ -67,7 +67,7 @@ class SettingsClasses:
             if any(base.rpartition(".")[2] in self._settings for base in self._bases(node)):
                 self._settings.add(name)
         self._inner = {
-            _name_annotation(each.annotation)
+            _get_annotation_name(each.annotation)
             for name in self._settings & self._classes.keys()
             if self._read_naming_options(self._classes[name]).delimiter
             for each in self._classes[name].body
@@ -91,7 +91,7 @@ class SettingsClasses:
         for each in node.body:
             if not isinstance(each, ast.AnnAssign) or not isinstance(each.target, ast.Name):
                 continue
-            name, kind = each.target.id, _name_annotation(each.annotation)
+            name, kind = each.target.id, _get_annotation_name(each.annotation)
             if name.startswith("_") or name == "model_config" or kind == "ClassVar":
                 continue
             is_field = isinstance(each.value, ast.Call) and self._module.resolve_name(each.value.func).endswith(
@@ -176,15 +176,15 @@ def _is_scalar_type(kind: str) -> bool:
     return kind in _SCALAR_TYPES or kind.endswith(("Str", "Url", "Dsn", "Int", "Float", "Bytes"))
 
 
-def _name_annotation(node: ast.expr) -> str:
+def _get_annotation_name(node: ast.expr) -> str:
     """The name of a type; of ``Optional[X]``, ``X | None`` and ``Annotated[X, …]`` that of X."""
     if isinstance(node, ast.BinOp):
-        return _name_annotation(node.right if _name_annotation(node.left) == "None" else node.left)
+        return _get_annotation_name(node.right if _get_annotation_name(node.left) == "None" else node.left)
     if isinstance(node, ast.Subscript):
-        outer = _name_annotation(node.value)
+        outer = _get_annotation_name(node.value)
         if outer in ("Optional", "Annotated"):
             inner = node.slice.elts[0] if isinstance(node.slice, ast.Tuple) else node.slice
-            return _name_annotation(inner)
+            return _get_annotation_name(inner)
         return outer
     if isinstance(node, ast.Constant):
         return str(node.value)

@@ -38,7 +38,7 @@ def find_reads(text: str) -> Iterator[EnvRead]:
             or (before.lastindex == 1 and not _COMMAND_END.search(code, before.end(), at))
         ):
             how = (found["how"] or "").removeprefix(":")
-            yield EnvRead(found[group], *lines.place(at), optional=how in ("-", "=", "+") and bool(how))
+            yield EnvRead(found[group], *lines.line_and_column(at), optional=how in ("-", "=", "+") and bool(how))
 
 
 def _blank_non_code(text: str) -> str:

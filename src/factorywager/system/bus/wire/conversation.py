@@ -39,24 +39,24 @@ MAX_QUEUED_SIGNALS: Final = 50_000
 MAX_QUEUED_BYTES: Final = 16 * 1024 * 1024
 
 
-def call_bus(method: str, *texts: str) -> MethodCall:
+def make_bus_call(method: str, *texts: str) -> MethodCall:
     """A call of the bus itself."""
     return MethodCall("/org/freedesktop/DBus", BUS_NAME, BUS_NAME, method, "s" * len(texts), texts)
 
 
 def hello() -> MethodCall:
     """The first call on every connection."""
-    return call_bus("Hello")
+    return make_bus_call("Hello")
 
 
 def ping() -> MethodCall:
     """A call that asks for nothing but a reply."""
-    return call_bus("GetId")
+    return make_bus_call("GetId")
 
 
 def name_owner(name: str) -> MethodCall:
     """Asks the bus which connection owns a name."""
-    return call_bus("GetNameOwner", name)
+    return make_bus_call("GetNameOwner", name)
 
 
 def is_owner_change(message: IncomingMessage, name: str) -> bool:
@@ -71,11 +71,11 @@ def is_owner_change(message: IncomingMessage, name: str) -> bool:
 
 
 def add_match(rule: str) -> MethodCall:
-    return call_bus("AddMatch", rule)
+    return make_bus_call("AddMatch", rule)
 
 
 def remove_match(rule: str) -> MethodCall:
-    return call_bus("RemoveMatch", rule)
+    return make_bus_call("RemoveMatch", rule)
 
 
 def error_name(message: IncomingMessage) -> str | None:
@@ -117,11 +117,11 @@ def body(message: IncomingMessage, types: str) -> tuple[Any, ...]:
     Raises:
         PlatformError: it has another signature; the peer does not implement the interface that it claims.
     """
-    expect(message, types)
+    check_signature(message, types)
     return message.body
 
 
-def expect(message: IncomingMessage, types: str) -> None:
+def check_signature(message: IncomingMessage, types: str) -> None:
     """Raise `PlatformError` if a reply's values have other types than these."""
     if message.fields.get(SIGNATURE, "") != types:
         raise PlatformError(
@@ -292,7 +292,7 @@ class Router:
         if subscription in self._subscriptions:
             self._subscriptions.remove(subscription)
 
-    def end(self, subscription: Subscription, error: StoreError | None = None) -> None:
+    def end_subscription(self, subscription: Subscription, error: StoreError | None = None) -> None:
         """Unsubscribe; a caller that waits for a signal, or has taken all that are here, gets an error."""
         self.unsubscribe(subscription)
         subscription.error = error or UnavailableError.for_now("the watch was closed")
@@ -331,7 +331,7 @@ class Router:
                     except PlatformError as error:
                         if subscription.closes_on_overflow:
                             raise
-                        self.end(subscription, error)
+                        self.end_subscription(subscription, error)
         elif kind in (METHOD_RETURN, ERROR):
             fields = message.fields
             # A bus names the sender of what it passes on.  Flatpak's proxy names none when it rejects a call itself.

@@ -29,7 +29,7 @@ _TYPES: Final = {1: "o", 2: "s", 3: "s", 4: "s", 5: "u", 6: "s", 7: "s", 8: "g",
 _KINDS: Final = {code: b"\x01" + kind.encode() + b"\0" for code, kind in _TYPES.items()}
 
 # What reading raises for malformed bytes.
-_NOT_DBUS: Final = (ValueError, LookupError, RecursionError, struct.error)
+_PARSE_ERRORS: Final = (ValueError, LookupError, RecursionError, struct.error)
 
 
 class IncomingMessage:
@@ -39,11 +39,11 @@ class IncomingMessage:
         kind: METHOD_RETURN, ERROR or another message type.
         fields: the header fields that are present, by code.
         raw: all its bytes.
-        start: where its body begins.
+        body_offset: where its body begins.
         position: its position among the messages received on its connection, from 1; set by `Router`.
     """
 
-    __slots__ = ("_body", "fields", "kind", "little_endian", "position", "raw", "start")
+    __slots__ = ("_body", "body_offset", "fields", "kind", "little_endian", "position", "raw")
 
     def __init__(self, raw: bytes) -> None:
         self.raw = raw
@@ -52,7 +52,7 @@ class IncomingMessage:
             raise ValueError("a message has an unknown type")
         self.little_endian = raw[0] == _LITTLE
         self.fields, end = _fields(raw) if self.little_endian else _general_fields(raw)
-        self.start = (end + 7) & ~7
+        self.body_offset = (end + 7) & ~7
         self._body: tuple[Any, ...] | None = None
         self.position = 0
 
@@ -66,7 +66,7 @@ class IncomingMessage:
         if self._body is None:
             try:
                 self._body, end = self._parse_body()
-            except _NOT_DBUS as error:
+            except _PARSE_ERRORS as error:
                 raise make_protocol_error(error) from None
             self.expect_end(end)
         return self._body
@@ -80,10 +80,10 @@ class IncomingMessage:
     def _parse_body(self) -> tuple[tuple[Any, ...], int]:
         types = self.fields.get(SIGNATURE) or ""
         if not types:
-            return (), self.start
-        if len(self.raw) - self.start > MAX_BODY_SIZE:
+            return (), self.body_offset
+        if len(self.raw) - self.body_offset > MAX_BODY_SIZE:
             raise PlatformError(f"the session bus sent an unexpectedly large message ({len(self.raw)} bytes)")
-        return ValueReader(self.raw, little_endian=self.little_endian).read(types, self.start, len(self.raw))
+        return ValueReader(self.raw, little_endian=self.little_endian).read(types, self.body_offset, len(self.raw))
 
 
 class MessageFramer:
@@ -113,7 +113,7 @@ class MessageFramer:
                 with memoryview(buffer) as view:  # a slice of the bytearray would copy the message twice
                     raw = bytes(view[:size])
                 message = IncomingMessage(raw)
-            except _NOT_DBUS as error:
+            except _PARSE_ERRORS as error:
                 raise make_protocol_error(error) from None
             del buffer[:size]
             yield message
