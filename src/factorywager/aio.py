@@ -7,9 +7,9 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
-from .api.body import SecretsBase
 from .api.configuration import HybridConfigBase, SecretsManagerBase
 from .api.rotation import RotationBase
+from .api.secrets_base import SecretsBase
 from .api.sync import SyncBase
 from .errors import StoreError
 from .flow.verb import Asynchronous
@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Coroutine, Sequence
     from typing import Any, Unpack
 
-    from .api.forms import (
+    from .api.project import ProjectLookupOptions, ResolveOptions
+    from .api.signatures import (
         EntrySignature,
         GetManySignature,
         GetOrCreateSignature,
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
         Text,
         VersionSignature,
     )
-    from .api.project import ProjectLookupOptions, ResolveOptions
     from .model import Change, Version
     from .model.partial_values import PartialValues
 
@@ -52,7 +52,7 @@ __all__ = [
 class AsyncSecrets(Asynchronous, SecretsBase):
     __doc__ = SecretsBase.__doc__
 
-    if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
+    if TYPE_CHECKING:  # the documented call forms and no others; see `api.signatures`
         get: EntrySignature[Coroutine[Any, Any, str | None]]  # type: ignore[assignment]
         set: SetSignature[Coroutine[Any, Any, None]]  # type: ignore[assignment]
         delete: EntrySignature[Coroutine[Any, Any, bool]]  # type: ignore[assignment]

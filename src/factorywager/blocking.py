@@ -7,9 +7,9 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, TypeVar
 
 from .api.arguments import MISSING, read_ref
-from .api.body import SecretsBase
 from .api.configuration import HybridConfigBase, SecretsManagerBase
 from .api.rotation import RotationBase
+from .api.secrets_base import SecretsBase
 from .api.sync import SyncBase
 from .errors import StoreError
 from .flow.blocking import run
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import Unpack
 
-    from .api.forms import (
+    from .api.project import ProjectLookupOptions, ResolveOptions
+    from .api.signatures import (
         EntrySignature,
         GetManySignature,
         GetOrCreateSignature,
@@ -31,7 +32,6 @@ if TYPE_CHECKING:
         Text,
         VersionSignature,
     )
-    from .api.project import ProjectLookupOptions, ResolveOptions
     from .model import Change, Version
     from .model.partial_values import PartialValues
     from .stores.abilities import Watch
@@ -44,7 +44,7 @@ __all__ = ["HybridConfig", "Rotation", "Secrets", "SecretsManager", "Sync", "loa
 class Secrets(Blocking, SecretsBase):
     __doc__ = SecretsBase.__doc__
 
-    if TYPE_CHECKING:  # the documented call forms and no others; see `api.forms`
+    if TYPE_CHECKING:  # the documented call forms and no others; see `api.signatures`
         get: EntrySignature[str | None]  # type: ignore[assignment]
         set: SetSignature[None]  # type: ignore[assignment]
         delete: EntrySignature[bool]  # type: ignore[assignment]

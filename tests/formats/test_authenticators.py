@@ -16,9 +16,9 @@ import pytest
 from factorywager.errors import CorruptError
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue
-from factorywager.formats.one_time import Totp
 from factorywager.formats.recognition import detect_format
 from factorywager.formats.registry import by_name
+from factorywager.formats.totp import Totp
 from factorywager.matching.members import parse_members
 from harness.command_line import CommandLine
 from harness.parts import require

@@ -11,7 +11,7 @@ from factorywager.errors import AuthenticationError, DeadlineError, InteractionN
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
-from factorywager.project.unlocking import read_keepass
+from factorywager.project.keepass_process import read_keepass
 from harness.command_line import CommandLine
 
 from . import kdbx

@@ -15,7 +15,7 @@ import pytest
 from factorywager.formats import keepass
 from factorywager.formats.classification import judge_found_value
 from factorywager.formats.found import FoundValue
-from factorywager.formats.one_time import Totp
+from factorywager.formats.totp import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 

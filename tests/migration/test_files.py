@@ -26,7 +26,7 @@ from factorywager.flow.progress import Progress
 from factorywager.migration.runs import MigrationSelector
 from factorywager.migration.transaction import MigrationPhase
 from factorywager.model import Ref, Secret
-from factorywager.project.migrated.notes import MIGRATION_JOURNALS, FileTreatment
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS, FileTreatment
 from factorywager.project.value_files import CREDENTIALS_FILE
 from factorywager.records.reader import JournalReader
 from factorywager.records.writer import UNDO_SECONDS

@@ -19,7 +19,7 @@ import pytest
 from factorywager import migration, records
 from factorywager.errors import UnavailableError
 from factorywager.operations import checked
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.system import files
 from harness.command_line import CommandLine
 from harness.forks import die_at_line, fork, status_of

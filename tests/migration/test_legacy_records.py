@@ -12,7 +12,7 @@ from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.migrated import legacy_records
-from factorywager.project.migrated.notes import MIGRATION_JOURNALS, FileTreatment
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS, FileTreatment
 from factorywager.records.journal import JOURNAL_SERVICE
 from factorywager.records.reader import JournalReader
 from factorywager.stores import vault

@@ -22,7 +22,7 @@ from factorywager.migration.mcp.launching import choose_launcher
 from factorywager.migration.mcp.planning import plan_mcp_import
 from factorywager.migration.mcp.tokens import find_movable_tokens, find_tokens
 from factorywager.migration.mcp.undoing import revert_import
-from factorywager.project.migrated.notes import FileRecord, FileTreatment
+from factorywager.project.migrated.file_records import FileRecord, FileTreatment
 from harness.command_line import CommandLine
 
 TOKEN = "ghp_" + "MadeUp7Qb2" * 3 + "aZ93kQ"

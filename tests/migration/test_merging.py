@@ -8,7 +8,7 @@ import pytest
 
 from factorywager.errors import ConflictError
 from factorywager.migration.merging_edits import revert_edit
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from harness.forks import fork, status_of
 from migration.workshop import Workshop, die_at
 

@@ -24,7 +24,7 @@ from factorywager.migration.selection import ChosenValue, MigrationSelection, se
 from factorywager.migration.transaction import MigrationPhase, MigrationProgress
 from factorywager.model import Ref, Secret
 from factorywager.project import value_files as source
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.system.files import exchange
 from harness.forks import fork, status_of

@@ -8,7 +8,7 @@ from types import FrameType
 import pytest
 
 from factorywager.formats.document import Document
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from migration.workshop import Workshop
 
 

@@ -17,7 +17,7 @@ from typing import Final, Literal, TypeAlias
 
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
-from factorywager.project.migrated.notes import MIGRATION_JOURNALS
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS
 from factorywager.records.reader import JournalReader
 from factorywager.records.vaults import make_record_directory
 from factorywager.stores.store import Options

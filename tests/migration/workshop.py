@@ -19,7 +19,7 @@ from factorywager.migration.selection import MigrationSelection, select_values
 from factorywager.migration.transaction import MigrationProgress
 from factorywager.operations import Operations
 from factorywager.project import value_files as source
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.store import Store
 
 NOW = 1_800_000_000

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from factorywager import AsyncSecrets, Event, Secrets
-from factorywager.api.body import SecretsBase
+from factorywager.api.secrets_base import SecretsBase
 from factorywager.cli.vault.vault import VaultOperations
 from factorywager.errors import (
     AccessDeniedError,

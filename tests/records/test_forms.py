@@ -17,7 +17,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model.stored_format import StoredFormat
 from factorywager.operations import Operations
-from factorywager.project.migrated.notes import MIGRATION_JOURNALS
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS
 from factorywager.records.journal import (
     JOURNAL_SERVICE,
     Codec,

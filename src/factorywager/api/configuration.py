@@ -10,7 +10,7 @@ from ..flow import Flow
 from ..flow.verb import verb
 from ..model import Ref, Secret, standard_names
 from .arguments import MISSING, read_name, read_names, read_set_args
-from .body import SecretsBase, reveal_optional, reveal_value, warn_on_failure
+from .secrets_base import SecretsBase, reveal_optional, reveal_value, warn_on_failure
 
 if TYPE_CHECKING:
     from .hybrid import BulkRead

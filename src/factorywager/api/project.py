@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from typing import TypedDict
 
     from ..project.project import Project
-    from .body import SecretsBase
+    from .secrets_base import SecretsBase
 
     class ResolveOptions(TypedDict, total=False):
         """Keyword arguments that control how a project's values are resolved.
@@ -98,7 +98,7 @@ class ProjectCall:
     def _create_resolver(self) -> Resolver:
         from ..project.project import load_project
         from ..project.trust import Trust
-        from .body import make_offline_cache
+        from .secrets_base import make_offline_cache
 
         def load_from(directory: str | None) -> Project:
             return load_project(directory, self._profiles, os.environ, __version__)

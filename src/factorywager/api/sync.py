@@ -8,15 +8,15 @@ from ..errors import ArgumentTypeError, ArgumentValueError
 from ..flow import Flow
 from ..flow.verb import verb
 from .arguments import read_name
-from .body import SecretsBase
 from .configuration import ServiceBoundBase
 from .results import SyncPlan
+from .secrets_base import SecretsBase
 
 if TYPE_CHECKING:
     from typing import Unpack
 
     from ..addons.sync.library import ServiceSync
-    from .forms import SyncPermissions
+    from .signatures import SyncPermissions
 
 
 class SyncBase(ServiceBoundBase):

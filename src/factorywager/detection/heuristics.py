@@ -14,7 +14,7 @@ from typing import Final
 
 from . import lookalikes
 from .indirect_values import describe_indirect_value
-from .marked_pattern import LazyPattern
+from .lazy_pattern import LazyPattern
 from .spelling import is_word, is_wordlike
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .marked_pattern import LazyPattern
+from .lazy_pattern import LazyPattern
 
 # The scheme of a reference, in lower case, and its program.
 _REFERENCE_SCHEMES: Final = {

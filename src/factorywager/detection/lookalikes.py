@@ -10,7 +10,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final
 
-from .marked_pattern import LazyPattern
+from .lazy_pattern import LazyPattern
 from .names import is_ordinary_value
 from .placeholders import is_placeholder
 from .spelling import is_wordlike

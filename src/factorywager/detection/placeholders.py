@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .marked_pattern import LazyPattern
+from .lazy_pattern import LazyPattern
 
 
 def _words(text: str) -> frozenset[str]:

@@ -19,7 +19,7 @@ from .found import FoundValue, ValueOrigin
 from .google_authenticator import Transfer, read_transfer
 from .json_text import parse_json
 from .nested import get_dict, get_list, get_str, make_unique_paths
-from .one_time import Totp, decode_seed, split_label, split_url
+from .totp import Totp, decode_seed, split_label, split_url
 
 name = "authenticator"
 

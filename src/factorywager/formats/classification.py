@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import describe_indirect_value, mask_substitutions
-from ..detection.marked_pattern import LazyPattern
+from ..detection.lazy_pattern import LazyPattern
 from ..detection.names import classify_name, is_ordinary_value, is_setting, name_implies_random_value
 from ..detection.placeholders import is_placeholder
 from ..detection.tokens import TokenKind, identify_token

@@ -9,7 +9,7 @@ from typing import Final
 from . import json
 from .document import Document, drop_unsafe_slots, mark_unrewritable
 from .found import FoundValue, Slot, path_ends_with
-from .manifests import decode_base64_text, make_base64_writer
+from .kube_manifests import decode_base64_text, make_base64_writer
 
 name = "docker"
 

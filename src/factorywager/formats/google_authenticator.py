@@ -9,7 +9,7 @@ from base64 import b64decode
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from .one_time import split_label, split_query
+from .totp import split_label, split_query
 
 _ALGORITHMS: Final = {0: "SHA1", 1: "SHA1", 2: "SHA256", 3: "SHA512"}
 _DIGITS: Final = {0: "6", 1: "6", 2: "8"}

@@ -14,7 +14,7 @@ from .document import KeyPath, join_key_path
 from .found import FoundValue, ValueOrigin
 from .names import may_be_secret
 from .nested import make_unique_paths
-from .one_time import Totp
+from .totp import Totp
 
 MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents
 MISSING_ATTACHMENT: Final = ValueOrigin("an attachment whose content is not in this file", is_external=True)

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from . import manifests, terraform_state
+from . import kube_manifests, terraform_state
 from .document import (
     Document,
     KeyPath,
@@ -51,13 +51,13 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is not JSON, or nested deeper or larger than any file of credentials.
     """
     document = Document(raw, file)
-    found_values = terraform_state.read(document, manifests.read(read_leaves(document)))
+    found_values = terraform_state.read(document, kube_manifests.read(read_leaves(document)))
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return manifests.read_values(read_scalars(Document(raw, file)))
+    return kube_manifests.read_values(read_scalars(Document(raw, file)))
 
 
 def read_leaves(document: Document) -> list[FoundValue]:

@@ -14,7 +14,7 @@ from typing import Final
 from ..errors import CorruptError
 from .found import FoundValue
 from .items import flag_unusable, mark_seed
-from .one_time import Totp, decode_seed, split_query, split_url
+from .totp import Totp, decode_seed, split_query, split_url
 
 OTP_SETTING_FIELDS: Final = ("TimeOtp-Length", "TimeOtp-Period", "TimeOtp-Algorithm", "HmacOtp-Counter")
 

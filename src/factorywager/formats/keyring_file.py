@@ -16,7 +16,7 @@ from ..errors import CorruptError
 from . import rawconfig
 from .document import join_key_path
 from .found import FoundValue, Slot, ValueOwner
-from .manifests import decode_base64_text, make_base64_writer
+from .kube_manifests import decode_base64_text, make_base64_writer
 
 name = "keyring"
 

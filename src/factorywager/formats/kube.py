@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 
 from ..model.reference import is_reference
-from . import manifests, yaml
+from . import kube_manifests, yaml
 from .document import Document, drop_unsafe_slots
 from .found import FoundValue, Slot, path_ends_with
-from .manifests import decode_base64_text, make_base64_writer
+from .kube_manifests import decode_base64_text, make_base64_writer
 
 name = "kube"
 
@@ -31,7 +31,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     found_values = [
-        _adapt_embedded_data(found) for found in manifests.read(yaml.make_found_values(document, _leaves(document)))
+        _adapt_embedded_data(found)
+        for found in kube_manifests.read(yaml.make_found_values(document, _leaves(document)))
     ]
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from . import manifests
+from . import kube_manifests
 from .document import (
     MAX_DEPTH,
     Document,
@@ -74,13 +74,13 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             credentials.
     """
     document = Document(raw, file)
-    found_values = manifests.read(make_found_values(document, *parse_leaves(document)))
+    found_values = kube_manifests.read(make_found_values(document, *parse_leaves(document)))
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return manifests.read_values(index_values(read_leaves(Document(raw, file))))
+    return kube_manifests.read_values(index_values(read_leaves(Document(raw, file))))
 
 
 def index_values(leaves: list[YamlLeaf]) -> dict[str, str]:

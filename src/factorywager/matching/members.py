@@ -15,10 +15,10 @@ from typing import Final, NamedTuple, TypeAlias
 
 from ..detection.names import classify_name
 from ..errors import ArgumentValueError, CorruptError, UnavailableError
-from ..formats import json, manifests, registry
+from ..formats import json, kube_manifests, registry
 from ..formats.document import Document
 from ..formats.found import FoundValue, Slot, rewrite_values
-from ..formats.manifests import decode_base64_text, make_base64_writer
+from ..formats.kube_manifests import decode_base64_text, make_base64_writer
 from ..formats.names import make_display_key
 from ..formats.recognition import detect_format
 from . import connections
@@ -159,7 +159,7 @@ def _make_format_reader(name: str | None) -> MemberReader:
         if name is None:
             return []
         if name == "json":  # one text is JSON, too; and `_replace_member` proves the places
-            return manifests.read(list(json.read_leaves(document)))
+            return kube_manifests.read(list(json.read_leaves(document)))
         return registry.by_name(name).read(document.text.encode(), document.file, {})
 
     return read

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
 from ..project import value_files
-from ..project.migrated import notes
+from ..project.migrated import file_records
+from ..project.migrated.file_records import EntryRecord, FileRecord
 from ..project.migrated.journals import BATCH_ATTACHMENT, MOVED_ATTACHMENT
-from ..project.migrated.notes import EntryRecord, FileRecord
 from ..system.files.exchange import Permissions
 from ..system.files.reading import stat_file
 from . import drafts
@@ -48,13 +48,13 @@ def encode_attachments(plan: MigrationPlan, files: Sequence[FileRecord]) -> dict
     return attachments | {
         BATCH_ATTACHMENT: plan.edit.batch.encode(),
         _VALUES: b"".join([sizes, b"\n", *values.values()]),  # not escaped, so that `purge` finds them
-        **{notes.get_edited_file_key(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
+        **{file_records.get_edited_file_key(numbers[rewrite.path]): rewrite.after for rewrite in plan.rewrites},
     }
 
 
 def read_edit_values(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[dict[str, str] | None]:
     """The values of a migration's `PrecomputedEdit`, by entry; ``None`` if it has none."""
-    raw = yield from notes.read_attachment(records, journal, _VALUES)
+    raw = yield from file_records.read_attachment(records, journal, _VALUES)
     if raw is None:
         return None
     sizes, _, rest = raw.partition(b"\n")
@@ -74,7 +74,7 @@ def is_copied_folder(records: JournalReader[FileRecord], journal: Journal[FileRe
     """Whether the files' new folder is known not to be the original one, which may still be in use elsewhere."""
     if not journal.items[0].moved:
         return False
-    inode = yield from notes.read_attachment(records, journal, _INODE)
+    inode = yield from file_records.read_attachment(records, journal, _INODE)
     return inode not in (None, _read_inode(journal.items[0]))
 
 

@@ -17,7 +17,7 @@ from . import drafts
 
 if TYPE_CHECKING:
     from ..operations import Operations
-    from ..project.migrated.notes import FileRecord
+    from ..project.migrated.file_records import FileRecord
     from ..project.project import Project
     from ..project.resolver import Resolver
     from ..records.journal import Journal

@@ -10,8 +10,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..flow import Flow, Work
-from ..project.migrated import notes
-from ..project.migrated.notes import FileRecord
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord
 from ..records.journal import Journal
 from . import drafts
 
@@ -43,7 +43,7 @@ def clean_up_drafts(
                 journal = yield from writer.update_item(journal, number, file._replace(begun=False))
         yield context.make_work_request(partial(new.recover, before, after))
         yield context.make_work_request(partial(old.recover, after, before))
-    for side_file in (yield from notes.read_side_files(writer.reader, journal)):
+    for side_file in (yield from file_records.read_side_files(writer.reader, journal)):
         yield context.make_work_request(side_file.remove_draft)
     return journal
 

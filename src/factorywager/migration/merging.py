@@ -14,7 +14,7 @@ from ..project.value_files import ValueFile
 from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
-    from ..project.migrated.notes import FileRecord
+    from ..project.migrated.file_records import FileRecord
     from ..records.fingerprints import Fingerprints
 
 

@@ -10,9 +10,9 @@ from ..flow import Flow
 from ..flow.progress import OnProgress, ignore_progress
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
-from ..project.migrated import notes
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord, FileTreatment
 from ..project.migrated.journals import complete_journals
-from ..project.migrated.notes import FileRecord, FileTreatment
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
@@ -316,7 +316,7 @@ class Migrator:
         if self._read_back is None:
             store = yield from self._operations.serving(self._operations.terms())
             if self._recorded and isinstance(store, Lasting) and store.lasting:
-                self._records = JournalReader.from_operations(self._operations, notes.MIGRATION_JOURNALS)
+                self._records = JournalReader.from_operations(self._operations, file_records.MIGRATION_JOURNALS)
                 self._read_back = self._open_store(store.name)
             else:
                 self._read_back = self._operations
@@ -423,7 +423,7 @@ def _absorb_superseded(
     ]
     files = list(plan.manifest_changes)
     for journal in reversed(superseded):
-        for file in reversed((yield from notes.read_side_files(writer.reader, journal))):
+        for file in reversed((yield from file_records.read_side_files(writer.reader, journal))):
             following = next((each for each in files if each.path == file.path), None)
             if following is None or following.before == file.after:
                 files.insert(0, file)

@@ -13,8 +13,8 @@ from pathlib import PurePath
 from ..errors import FactoryWagerError
 from ..project.dotenv.lines import index_lines
 from ..project.location import is_within
-from ..project.migrated import notes
-from ..project.migrated.notes import FileRecord, FileTreatment
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord, FileTreatment
 from ..records.journal import Journal
 from ..system.repositories import list_search_path
 from . import drafts
@@ -28,7 +28,7 @@ def find_relocated_migrations(
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
     found: dict[str, Mapping[str, str]] = {}
     for journal in journals:
-        paths = notes.list_paths(journal)
+        paths = file_records.list_paths(journal)
         if (
             all(map(os.path.lexists, paths))
             or (project_folder := checkout.find_service_folder(journal.items[0].service)) is None
@@ -54,11 +54,11 @@ def select_project_journals(
         folders = [next((folder for folder in list_search_path(start) if folder in written), start)]
 
     def is_inside(journal: Journal[FileRecord]) -> bool:
-        return any(is_within(path, folders[0]) for path in notes.list_paths(journal))
+        return any(is_within(path, folders[0]) for path in file_records.list_paths(journal))
 
     def is_own(journal: Journal[FileRecord]) -> bool:
         first = journal.items[0]
-        is_here = any(os.path.dirname(path) in folders for path in notes.list_paths(journal))  # the quick way
+        is_here = any(os.path.dirname(path) in folders for path in file_records.list_paths(journal))  # the quick way
         if is_here or any(belongs_to_folder(journal, folder) for folder in folders):
             return True
         declared = any(os.path.dirname(path) in folders for path in first.manifests)
@@ -76,7 +76,7 @@ def select_project_journals(
 def _list_origins(journal: Journal[FileRecord]) -> Iterator[str]:
     """The folders in which the project's manifest may have been, the likeliest first."""
     yield from sorted((os.path.dirname(path) for path in journal.items[0].manifests), key=len, reverse=True)
-    for path in sorted(notes.list_paths(journal)):
+    for path in sorted(file_records.list_paths(journal)):
         yield from map(str, PurePath(path).parents)
 
 

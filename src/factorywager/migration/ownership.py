@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ..project.migrated.notes import FileRecord
+from ..project.migrated.file_records import FileRecord
 from ..records.journal import Journal
 from .plan import MigrationPlan
 

@@ -19,7 +19,7 @@ from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations
 from ..project.manifest_file import ManifestChange
-from ..project.migrated.notes import FileTreatment
+from ..project.migrated.file_records import FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
 from .selection import ChosenValue

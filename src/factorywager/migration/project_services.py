@@ -17,8 +17,8 @@ from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
 from ..model.ref import validate_name
 from ..project.folder_services import list_folder_services
+from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import find_migrated_service
-from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal
 from ..system.files.reading import read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file

@@ -13,8 +13,8 @@ from ..model import Ref, Secret
 from ..model.partial_values import PartialValues
 from ..operations import Operations
 from ..project import value_files
-from ..project.migrated import notes
-from ..project.migrated.notes import FileRecord, FileTreatment
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord, FileTreatment
 from ..project.value_files import ValueFile
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
@@ -51,12 +51,12 @@ def resume(
             raise _build_modified_error(file)
     steps = yield from _list_remaining_steps(context.operations, writer, journal, unchanged_files)
     first = journal.items[0]
-    declared = yield from notes.read_declared(writer.reader, journal)
+    declared = yield from file_records.read_declared(writer.reader, journal)
     edit = yield from _read_edit(writer, journal, unchanged_files)
     plan = build_plan_from_steps(
         first.service, first.treatment, steps, fingerprints, first.provider, declared=declared, edit=edit
     )
-    plan = plan._replace(manifest_changes=(yield from notes.read_side_files(writer.reader, journal)))
+    plan = plan._replace(manifest_changes=(yield from file_records.read_side_files(writer.reader, journal)))
     journal = yield from _update_fingerprints(writer, journal, plan.rewrites)
     yield from write_drafts(context, journal, plan.rewrites)
     return (yield from commit_migration(context, writer, journal, plan))
@@ -71,7 +71,9 @@ def _read_edit(
         return None
     contents = {}
     for number in numbers:
-        edited = yield from notes.read_attachment(writer.reader, journal, notes.get_edited_file_key(number))
+        edited = yield from file_records.read_attachment(
+            writer.reader, journal, file_records.get_edited_file_key(number)
+        )
         if edited is not None:
             contents[journal.items[number].path or ""] = edited
     return PrecomputedEdit(batch, contents)
@@ -214,7 +216,7 @@ def _require_agreed_overwrite(
     Raises:
         ConflictError: the entry holds a third value.
     """
-    previous = yield from writer.read_saved(journal, notes.get_previous_value_key(ref.name))
+    previous = yield from writer.read_saved(journal, file_records.get_previous_value_key(ref.name))
     if previous is None or previous != current:
         raise operations.error(
             ConflictError,

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
-from ..project.migrated import notes
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import apply_move
-from ..project.migrated.notes import FileRecord
 from ..records.journal import Journal
 
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id
@@ -109,7 +109,7 @@ class MigrationSelector(NamedTuple):
 
 def list_known_paths(journal: Journal[FileRecord]) -> set[str]:
     """The files of a migration, by the paths that it used, and by those to which links lead now."""
-    paths = notes.list_paths(journal)
+    paths = file_records.list_paths(journal)
     return paths | {os.path.realpath(path) for path in paths}
 
 

@@ -28,8 +28,8 @@ from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
 from ..operations.limits import PlannedEntry, require_within_limits
-from ..project.migrated import notes
-from ..project.migrated.notes import FileRecord
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord
 from ..records.journal import Journal, Stage
 from ..records.writer import JournalWriter
 from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
@@ -270,21 +270,21 @@ def _begin(
     files = build_file_records(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
     attachments = {
-        notes.get_original_file_key(number): Secret(raw[file.path])
+        file_records.get_original_file_key(number): Secret(raw[file.path])
         for number, file in enumerate(files)
         if file.path is not None
     }
     attachments |= {name: Secret(raw) for name, raw in encode_attachments(plan, files).items()}
     if plan.overwrites:
         previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
-        attachments |= {notes.get_previous_value_key(name): value for name, value in previous_values.items()}
+        attachments |= {file_records.get_previous_value_key(name): value for name, value in previous_values.items()}
     protected = _map_protected_attachments(plan, attachments)
-    if not notes.names_imply_folder(files) and (folder := get_real_cwd()):
-        attachments[notes.FOLDER_ATTACHMENT] = Secret(os.fsencode(folder))
+    if not file_records.names_imply_folder(files) and (folder := get_real_cwd()):
+        attachments[file_records.FOLDER_ATTACHMENT] = Secret(os.fsencode(folder))
     if plan.declared:
-        attachments[notes.DECLARED_ATTACHMENT] = Secret(" ".join(sorted(plan.declared)))
+        attachments[file_records.DECLARED_ATTACHMENT] = Secret(" ".join(sorted(plan.declared)))
     if plan.manifest_changes:
-        attachments[notes.SIDE_FILES_ATTACHMENT] = Secret(notes.encode_side_files(plan.manifest_changes))
+        attachments[file_records.SIDE_FILES_ATTACHMENT] = Secret(file_records.encode_side_files(plan.manifest_changes))
     try:
         return (yield from writer.begin(files, attachments, context.now, protected))
     finally:
@@ -297,7 +297,7 @@ def _map_protected_attachments(plan: MigrationPlan, attachments: Mapping[str, Se
     refs = [Ref(plan.service, step.name) for step in plan.steps if step.is_protected]
     if not refs:
         return {}
-    refs_by_attachment = {notes.get_previous_value_key(ref.name): ref for ref in refs}
+    refs_by_attachment = {file_records.get_previous_value_key(ref.name): ref for ref in refs}
     return {name: refs_by_attachment.get(name, refs[0]) for name in attachments if name not in PUBLIC_NAMES}
 
 

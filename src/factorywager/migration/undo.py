@@ -24,8 +24,8 @@ from ..flow import Flow, Work
 from ..flow.progress import Progress
 from ..formats import registry
 from ..model import Secret
-from ..project.migrated import notes
-from ..project.migrated.notes import FileRecord
+from ..project.migrated import file_records
+from ..project.migrated.file_records import FileRecord
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal, Stage
 from ..records.reader import JournalReader
@@ -245,7 +245,7 @@ def _read_backup(
         NotFoundError: no copy was kept.
     """
     raw: bytes | None = None
-    for name in (notes.get_merged_file_key(number), notes.get_original_file_key(number)):
+    for name in (file_records.get_merged_file_key(number), file_records.get_original_file_key(number)):
         backup = yield from records.read_saved(journal, name)
         if backup is not None:
             with backup.lease() as view:
@@ -267,7 +267,7 @@ def _record_merge(
     """
     fingerprints = writer.fingerprints
     backup = Secret(merged)
-    yield from writer.save_value(journal, notes.get_merged_file_key(target.number), backup)
+    yield from writer.save_value(journal, file_records.get_merged_file_key(target.number), backup)
     backup.wipe()
     file = target.file._replace(
         before=fingerprints.compute("file", merged), after=fingerprints.compute("file", target.now or b"")
@@ -290,16 +290,18 @@ def _merge_file(
     from .merging import merge_original_lines
     from .merging_edits import revert_edit
 
-    edited = yield from notes.read_attachment(records, journal, notes.get_edited_file_key(target.number))
+    edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(target.number))
     if edited is not None:
-        original = yield from notes.read_attachment(records, journal, notes.get_original_file_key(target.number))
+        original = yield from file_records.read_attachment(
+            records, journal, file_records.get_original_file_key(target.number)
+        )
         if target.file.is_mcp_config:
             from .mcp.undoing import revert_import
 
             return revert_import(target.file, original or before, edited, target.now or b"")
         return revert_edit(original or before, edited, target.now or b"")
     result = merge_original_lines(
-        fingerprints, target.file, before, target.now or b"", (yield from notes.read_declared(records, journal))
+        fingerprints, target.file, before, target.now or b"", (yield from file_records.read_declared(records, journal))
     )
     if result is None:
         raise _build_modified_error(target.file)

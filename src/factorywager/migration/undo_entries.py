@@ -9,8 +9,8 @@ from typing import Literal, NamedTuple, TypeAlias
 from ..flow import Flow
 from ..flow.progress import Progress
 from ..model import Ref, Secret
-from ..project.migrated import notes
-from ..project.migrated.notes import EntryRecord, FileRecord
+from ..project.migrated import file_records
+from ..project.migrated.file_records import EntryRecord, FileRecord
 from ..records.fingerprints import Fingerprints
 from ..records.journal import Journal
 from ..records.reader import JournalReader
@@ -283,7 +283,9 @@ def _read_previous_values(
     records: JournalReader[FileRecord], journal: Journal[FileRecord], entries: Mapping[str, EntryRecord]
 ) -> Flow[dict[str, Secret]]:
     """The values that the entries had before the migration overwrote them."""
-    names = {notes.get_previous_value_key(name): name for name, note in entries.items() if note.state == "conflict"}
+    names = {
+        file_records.get_previous_value_key(name): name for name, note in entries.items() if note.state == "conflict"
+    }
     if not names:
         return {}
     found = yield from records.read_saved_many(journal, list(names))
@@ -298,7 +300,7 @@ def _transfer_entries(
 ) -> Flow[None]:
     """Hand entries on to a file of another migration: undoing that one then restores what was there before both."""
     for name in inherited_entries.keys() & previous_values.keys():
-        yield from writer.save_value(heir.journal, notes.get_previous_value_key(name), previous_values[name])
+        yield from writer.save_value(heir.journal, file_records.get_previous_value_key(name), previous_values[name])
     file = heir.journal.items[heir.number]
     entries = tuple(
         note._replace(

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 from ..flow import Flow, Work
 from ..model import Secret
 from ..project.location import is_within
-from ..project.migrated import notes
+from ..project.migrated import file_records
 from . import drafts
 from .attachments import save_move
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
     from ..project.manifest_file import ManifestChange
-    from ..project.migrated.notes import FileRecord
+    from ..project.migrated.file_records import FileRecord
     from ..records.journal import Journal
     from ..records.reader import JournalReader
     from ..records.writer import JournalWriter
@@ -42,7 +42,7 @@ def undo_manifests(
     """
     services = {other.items[0].service for other in journals if other.identity != journal.identity}
     items: dict[str, UndoneItem] = {}
-    for file in reversed((yield from notes.read_side_files(records, journal))):
+    for file in reversed((yield from file_records.read_side_files(records, journal))):
         if file.private and journal.items[0].service in services:
             continue
         heir = None if file.private else _find_successor(file, journal, journals)
@@ -52,11 +52,11 @@ def undo_manifests(
             outcome = yield Work(action, context.operations.terms().deadline)
         elif not isinstance(target, DryRunState):
             yield from save_move(target, heir)  # its manifests are kept under their current paths from here on
-            heir_files = yield from notes.read_side_files(records, heir)
+            heir_files = yield from file_records.read_side_files(records, heir)
             yield from target.save_value(
                 heir,
-                notes.SIDE_FILES_ATTACHMENT,
-                Secret(notes.encode_side_files([*dict.fromkeys([file, *heir_files])])),
+                file_records.SIDE_FILES_ATTACHMENT,
+                Secret(file_records.encode_side_files([*dict.fromkeys([file, *heir_files])])),
             )
         if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
@@ -74,7 +74,9 @@ def _find_successor(
     later = [
         other for other in journals if batch and other.items[0].batch == batch and other.identity > journal.identity
     ]
-    return next((other for other in later if any(is_within(path, folder) for path in notes.list_paths(other))), None)
+    return next(
+        (other for other in later if any(is_within(path, folder) for path in file_records.list_paths(other))), None
+    )
 
 
 def _simulate_undo(file: ManifestChange, dry_run_state: DryRunState) -> _Outcome:

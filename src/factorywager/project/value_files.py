@@ -97,7 +97,7 @@ def read_value_file(
             return ValueFile(title, path, kind, raw, ())
     kind = registry.with_secret_fields(wanted or detect_format(raw, title), columns)
     if password is not None and kind.name == keepass.name and keepass.is_database(raw):
-        from .unlocking import read_keepass
+        from .keepass_process import read_keepass
 
         typed_password = password(title)
         # the time that a person took to type it does not count

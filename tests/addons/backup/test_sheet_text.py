@@ -11,7 +11,7 @@ import pytest
 
 from factorywager.cli.protect import sheets
 from factorywager.cli.protect.sheet_text import find_sheets
-from factorywager.cli.protect.sheet_words import WORDS
+from factorywager.cli.protect.slip39_wordlist import WORDS
 
 
 def write_rows(cells: list[str], width: int = 4) -> str:

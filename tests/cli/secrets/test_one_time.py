@@ -10,7 +10,7 @@ from base64 import b32encode
 import pytest
 
 from factorywager.errors import CorruptError
-from factorywager.formats.one_time import Totp
+from factorywager.formats.totp import Totp
 from harness.command_line import CommandLine
 from harness.parts import require
 

@@ -20,7 +20,7 @@ from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.model.home import records_directory
 from factorywager.model.stored_format import StoredFormat
-from factorywager.project.migrated.notes import MIGRATION_JOURNALS
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS
 from factorywager.records.journal import Codec, Stage
 from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms

@@ -17,7 +17,7 @@ from factorywager.errors import ConflictError, CorruptError, UnavailableError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.operations import Operations
-from factorywager.project.migrated.notes import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.stores.team import storage
 from factorywager.stores.team.opened import UnlockedTeamFile

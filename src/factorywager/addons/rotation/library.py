@@ -18,7 +18,7 @@ from .record import RotationRecord, describe_state
 from .rotations import Rotations, RotationTask
 
 if TYPE_CHECKING:
-    from ...api.body import SecretsBase
+    from ...api.secrets_base import SecretsBase
 
 T = TypeVar("T")
 

@@ -15,8 +15,8 @@ from .spellings import ProjectNames
 from .syncer import Syncer
 
 if TYPE_CHECKING:
-    from ...api.body import SecretsBase
-    from ...api.forms import SyncPermissions
+    from ...api.secrets_base import SecretsBase
+    from ...api.signatures import SyncPermissions
 
 T = TypeVar("T")
 

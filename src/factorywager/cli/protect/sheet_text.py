@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from unicodedata import normalize
 
-from .sheet_words import WORDS
 from .sheets import COLUMNS, SHEET_LENGTH, Sheet, decode_sheet, has_valid_checksum, locate_error
+from .slip39_wordlist import WORDS
 
 _VALUES: Final = {word[:4]: value for value, word in enumerate(WORDS)}  # four letters identify a word
 _THIRD_WORD_VALUE: Final = 0  # the third word of every sheet is the first of the list: there is only one group

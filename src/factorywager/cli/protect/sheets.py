@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 
 from ...errors import ArgumentValueError, AuthenticationError
 from ...formats.age.keys import PrivateKey, derive_key
-from .sheet_words import WORDS
+from .slip39_wordlist import WORDS
 
 SECRET_BYTES: Final = 16
 SHEET_LENGTH: Final = 20  # words

@@ -14,7 +14,7 @@ from ...model import Ref, Secret
 from ...model.home import records_directory
 from ...model.secret import is_protected
 from ...operations import Operations, leaks, make_offline_middleware
-from ...project.migrated.notes import MIGRATION_JOURNALS
+from ...project.migrated.file_records import MIGRATION_JOURNALS
 from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
 from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, may_have_stored_entry, mentions_secret
 from ...records.journal import Journal

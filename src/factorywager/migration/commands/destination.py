@@ -24,7 +24,7 @@ from ..starting.folder import TASK_FILES
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...project.project import Project
     from ...project.value_files import ValueFile
     from ...records.journal import Journal

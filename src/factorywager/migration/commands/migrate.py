@@ -36,7 +36,7 @@ from ...model import Ref, standard_names
 from ...model.ref import validate_name
 from ...project import value_files
 from ...project.folder_services import plan_service_record
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ...project.value_files import ValueFile
 from ...records.journal import Stage
 from .. import runs
@@ -61,7 +61,7 @@ from .runs import (
 
 if TYPE_CHECKING:
     from ...project.manifest_file import ManifestChange
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from .documents import Forgotten, Migrated, MigrationRuns, Reverted
 

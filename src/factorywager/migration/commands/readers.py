@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 
 if TYPE_CHECKING:
     from ...cli.output import Output

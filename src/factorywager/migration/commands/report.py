@@ -16,7 +16,7 @@ from ...model.plurals import join_first
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
 from ...project.location import may_have_project
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file
 from ..runs import belongs_to_folder, get_real_cwd
@@ -29,7 +29,7 @@ from .starts import StartAdvice
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from ..plan import MigrationPlan, MigrationStep
     from ..selection import SkippedValue

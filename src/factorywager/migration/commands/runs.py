@@ -17,7 +17,7 @@ from ..runs import MigrationSelector, get_real_cwd
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from ..undo_entries import UndoneItem
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted

@@ -12,7 +12,7 @@ from ...cli.project import current
 from ...errors import FactoryWagerError, NotFoundError
 from ...model.shell import quote_argument
 from ...project.dotenv.file_names import parse_profile
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ..start_command import find_start_command
 from ..starting.edits import SuggestedEdit, find_edits
 from ..starting.files import SERVED_FILE

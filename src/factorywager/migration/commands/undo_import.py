@@ -16,7 +16,7 @@ from ...model.ref import variable_to_entry_name
 from ...project.dotenv.file_names import is_dotenv_name
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.inventory import take_inventory
-from ...project.migrated import notes
+from ...project.migrated import file_records
 from ...system.repositories import find_worktree_root
 from ..checkout import Checkout, find_checkout, open_resolver
 from ..config_write_back import plan_config_write_back, read_config_files
@@ -24,8 +24,8 @@ from ..mcp.configs import is_mcp_file
 from ..mcp.undoing import plan_mcp_write_back, read_mcp_files
 from ..migrations import Migrator
 from ..moves import find_relocated_migrations, select_project_journals
+from ..placeholder_values import PlaceholderValues
 from ..runs import MigrationSelector, belongs_to_folder, get_real_cwd, list_known_paths
-from ..stand_in_values import PlaceholderValues
 from ..undo_entries import DryRunState
 from ..write_back import (
     FileWithPlaceholders,
@@ -41,7 +41,7 @@ from .undo_report import UndoReport
 if TYPE_CHECKING:
     from ...cli.results import Result
     from ...cli.session import Session
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from ..importing.readers import RepositorySurvey
     from .documents import UndoneImport
@@ -94,7 +94,7 @@ def _undo(
     for journal in chosen:
         one = selector._replace(run=journal.identity)
         report.add_undone(*session.run(migrations.dry_run_undo(one, force=options.force, state=dry_run_state)))
-    known = [path for journal in (*own_journals, *chosen) for path in notes.list_paths(journal)]
+    known = [path for journal in (*own_journals, *chosen) for path in file_records.list_paths(journal)]
     files = _read_files(checkout, (), dry_run_state.files, known)
     named = _read_files(checkout, options.files, dry_run_state.files) if options.files else files
     named = [_distrust_interrupted_imports(_filter_by_service(file, options.service), chosen) for file in named]
@@ -210,7 +210,7 @@ def _ask_or_fail(
             path
             for journal in journals
             if journal.items[0].service in services
-            for path in sorted(notes.list_paths(journal))
+            for path in sorted(file_records.list_paths(journal))
         ]
         elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
         raise NotFoundError(

@@ -18,7 +18,7 @@ from ..merging_edits import list_commented
 
 if TYPE_CHECKING:
     from ...cli.session import Session
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...records.journal import Journal
     from ..undo_entries import UndoneItem
     from ..write_back import FileWithPlaceholders, StoredEntry, WriteBack

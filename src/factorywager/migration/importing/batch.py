@@ -14,7 +14,7 @@ from ...flow.progress import OnProgress
 from ...project.dotenv.layout import DotenvLayout
 from ...project.folder_services import plan_service_record
 from ...project.location import is_within
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ..migrations import MigrationJob, Migrator
 from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector

@@ -21,7 +21,7 @@ from ...project.dotenv.file_names import parse_mode
 from ...project.dotenv.layout import DotenvFile
 from ...project.folder_services import plan_service_record
 from ...project.manifest import conversion
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ...project.needs.declaration_drafts import is_declarable
 from ..migrations import MigrationJob
 from ..plan import PrecomputedEdit

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...project.manifest.compiled import Declaration
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ...project.value_files import ValueFile
     from ...records.journal import Journal
 

@@ -13,7 +13,7 @@ from ...formats.document import KeyPath
 from ...formats.found import FoundValue
 from ...model import Ref
 from ...model.reference import format_reference
-from ...project.migrated.notes import FileTreatment
+from ...project.migrated.file_records import FileTreatment
 from ...project.value_files import ValueFile
 from ..migrations import MigrationJob
 from ..plan import PrecomputedEdit

@@ -22,7 +22,7 @@ from .wrapping import WrappedReference, get_value, list_references, read_wrapper
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
     from ...model import Secret
-    from ...project.migrated.notes import FileRecord
+    from ...project.migrated.file_records import FileRecord
     from ..checkout import Checkout
 
 

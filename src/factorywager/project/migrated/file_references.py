@@ -15,7 +15,7 @@ from ...records.reader import JournalReader
 from ...system.files.reading import read_regular_file
 from ..dotenv.lines import get_shadowed_entry_name, index_lines
 from ..value_files import MAX_FILE_BYTES
-from .notes import MIGRATION_JOURNALS
+from .file_records import MIGRATION_JOURNALS
 
 
 class FileReference(NamedTuple):

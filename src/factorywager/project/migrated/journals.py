@@ -12,13 +12,13 @@ from ...records.reader import JournalReader
 from ...stores.abilities import Lasting
 from ..dotenv.file_names import parse_profile
 from ..folder_services import find_folder_service
-from . import notes
+from . import file_records
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ...operations import Operations
     from ...records.journal import Journal
-    from .notes import FileRecord
+    from .file_records import FileRecord
 
 BATCH_ATTACHMENT: Final = "batch"  # `FileRecord.batch`
 MOVED_ATTACHMENT: Final = "moved"  # `FileRecord.moved`
@@ -29,7 +29,7 @@ def read_journals(operations: Operations) -> Flow[list[Journal[FileRecord]]]:
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):
         return []
-    with closing(JournalReader.from_operations(operations, notes.MIGRATION_JOURNALS)) as records:
+    with closing(JournalReader.from_operations(operations, file_records.MIGRATION_JOURNALS)) as records:
         return (yield from complete_journals(records, (yield from records.journals())))
 
 
@@ -44,13 +44,17 @@ def complete_journals(
 
 
 def _complete_journal(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[Journal[FileRecord]]:
-    found = yield from records.read_saved_many(journal, [BATCH_ATTACHMENT, MOVED_ATTACHMENT, notes.FOLDER_ATTACHMENT])
+    found = yield from records.read_saved_many(
+        journal, [BATCH_ATTACHMENT, MOVED_ATTACHMENT, file_records.FOLDER_ATTACHMENT]
+    )
     raw = {name: bytes(value.bytes) for name, value in found.items()}
     folder = None
-    if notes.FOLDER_ATTACHMENT in raw:
-        folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[notes.FOLDER_ATTACHMENT]))
+    if file_records.FOLDER_ATTACHMENT in raw:
+        folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[file_records.FOLDER_ATTACHMENT]))
     batch = raw[BATCH_ATTACHMENT].decode() if BATCH_ATTACHMENT in raw else None
-    manifests = tuple(file.path for file in (yield from notes.read_side_files(records, journal)) if not file.private)
+    manifests = tuple(
+        file.path for file in (yield from file_records.read_side_files(records, journal)) if not file.private
+    )
     items = tuple(file._replace(folder=folder, batch=batch, manifests=manifests) for file in journal.items)
     return apply_move(journal._replace(items=items), json.loads(raw.get(MOVED_ATTACHMENT, b"{}")))
 
@@ -76,7 +80,7 @@ def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal
 
 def find_migrated_service(folder: str, journals: Sequence[Journal[FileRecord]]) -> str | None:
     """Return the service of the latest migration of files in a folder, else the one on record for that folder."""
-    own = (one for one in reversed(journals) if folder in map(os.path.dirname, notes.list_paths(one)))
+    own = (one for one in reversed(journals) if folder in map(os.path.dirname, file_records.list_paths(one)))
     earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
     return earlier or find_folder_service(folder, above=False)
 

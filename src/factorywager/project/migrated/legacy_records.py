@@ -20,7 +20,7 @@ from ...records.journal import (
     Stage,
     encode_journal,
 )
-from .notes import LEGACY_SERVICE, MIGRATION_JOURNALS, EntryRecord, FileRecord, FileTreatment
+from .file_records import LEGACY_SERVICE, MIGRATION_JOURNALS, EntryRecord, FileRecord, FileTreatment
 
 if TYPE_CHECKING:
     from ...model import Info

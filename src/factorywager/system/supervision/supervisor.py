@@ -23,8 +23,8 @@ from ..start import is_tracked_child
 from .child import FORWARDED_SIGNALS, ExecStatusPipe, fork_child, signal_own_group
 from .command_tree import CommandTree
 from .relay import STREAM_NAMES, OutputFilter, OutputRelay
-from .renewal import ReloadPolicy
-from .signal_witness import GroupSignalProbe, keep_pending
+from .reload_policy import ReloadPolicy
+from .signal_probe import GroupSignalProbe, keep_pending
 from .streams import ProgramStream, copy_window_size, is_foreground, open_program_streams
 from .terminal import TerminalSession
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..launch import Program
     from ..start import StartedProcess
     from .relay import OutputFilter
-    from .renewal import ReloadPolicy
+    from .reload_policy import ReloadPolicy
     from .windows_relay import WindowsRelay
     from .windows_streams import ShowText
 

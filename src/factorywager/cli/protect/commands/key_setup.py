@@ -35,8 +35,8 @@ from ....system.files.reading import FileKind, decode_file_text, describe_path, 
 from ....system.pinentry import find_pinentry
 from ...output import write_stderr
 from ..sheet_input import prompt_for_sheets, read_sheet_file
-from ..sheet_words import WORDS
 from ..sheets import format_words, new_sheets
+from ..slip39_wordlist import WORDS
 
 if TYPE_CHECKING:
     from ...session import Session

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from factorywager.detection import heuristics, indirect_values, lookalikes, names, placeholders
-from factorywager.detection.marked_pattern import LazyPattern
+from factorywager.detection.lazy_pattern import LazyPattern
 from factorywager.formats import classification
 
 MODULES = (classification, heuristics, indirect_values, lookalikes, names, placeholders)

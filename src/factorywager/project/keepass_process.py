@@ -26,7 +26,7 @@ _EXTRA_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key tak
 _MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of values
 _CHILD_CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); import factorywager; del sys.path[0]; "
-    "from factorywager.project.unlocking import run_child; run_child()"
+    "from factorywager.project.keepass_process import run_child; run_child()"
 )
 
 
