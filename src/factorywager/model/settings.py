@@ -105,6 +105,7 @@ POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias 
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
 BROKER: Final = "FACTORYWAGER_BROKER"
+BROKER_HOSTS: Final = "FACTORYWAGER_BROKER_HOSTS"  # the hosts that have rules, for the script that Node preloads
 BROKER_ENV: Final = "FACTORYWAGER_BROKER_ENV"  # the proxy settings and placeholders again; see running/agent_variables
 WITHHELD_VARIABLE: Final = (
     "FACTORYWAGER_WITHHELD"  # comma-separated variables that are for the store, not for `run`'s command
@@ -182,6 +183,7 @@ class Settings:
             POWERSHELL_PID,
             BROKER,
             BROKER_ENV,
+            BROKER_HOSTS,
             WITHHELD_VARIABLE,
             WATCHED_VARIABLE,
             *(each.variable for each in SETTINGS),

@@ -181,3 +181,9 @@ def test_status_of_the_projects_own_service_names_what_is_missing(shop: CommandL
 def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> None:
     command.env["FACTORYWAGER_STOER"] = "vault"
     assert b"did you mean FACTORYWAGER_STORE?" in command("doctor").out
+
+
+@pytest.mark.parametrize("variable", ["FACTORYWAGER_WATCHED", "FACTORYWAGER_BROKER_HOSTS"])
+def test_doctor_knows_the_variables_that_fw_sets(command: CommandLine, variable: str) -> None:
+    command.env[variable] = "1"
+    assert variable.encode() not in command("doctor").out

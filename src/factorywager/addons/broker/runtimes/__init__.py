@@ -6,6 +6,8 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ....model.settings import BROKER_HOSTS
+
 if TYPE_CHECKING:
     from ....project.manifest.requests import AllowedRequest
 
@@ -26,7 +28,7 @@ def configure_runtimes(environment: Mapping[bytes, bytes], rules: Sequence[Allow
     scanned = environment.get(b"PHP_INI_SCAN_DIR")
     directories = [] if scanned == b"" else [scanned or b""]  # an empty entry stands for PHP's default directory
     return {
-        b"FACTORYWAGER_BROKER_HOSTS": ",".join(sorted({f"{rule.host}:{rule.port}" for rule in rules})).encode(),
+        BROKER_HOSTS.encode(): ",".join(sorted({f"{rule.host}:{rule.port}" for rule in rules})).encode(),
         b"NODE_OPTIONS": b" ".join([option, environment.get(b"NODE_OPTIONS", b"")]).rstrip(),
         b"PHP_INI_SCAN_DIR": os.pathsep.encode().join([*directories, os.fsencode(DIRECTORY)]),
     }
