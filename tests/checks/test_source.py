@@ -97,7 +97,7 @@ def test_capabilities_are_flows() -> None:
     above |= {"flow", "stores", "system"}  # the drivers, and the session bus, which has a client for each world
     above |= {"backup"}  # for its commands alone
     above |= {"project_reader.py"}  # on worker threads, in the broker's own process
-    above |= {"watch.py", "reload_policy.py"}  # on threads of `run`, beside its command
+    above |= {"watch.py", "renewal.py"}  # on threads of `run`, beside its command
     above |= {"responder.py", "advice.py"}  # only in `ssh`, `forward` and `checkup`, which have no event loop
     below = [path for path in SOURCES if above.isdisjoint(path.relative_to(ROOT / "src" / "factorywager").parts)]
     assert len(below) > 300

@@ -290,11 +290,11 @@ class BaseOperations:
 
     def protecting(self) -> Self:
         """Return a copy that writes every value encrypted."""
-        return self._copy_with(protects=True)
+        return self._copy_with(protection_override=True)
 
     def unprotecting(self) -> Self:
         """Return a copy that writes no value encrypted, which removes an entry's protection."""
-        return self._copy_with(protects=False)
+        return self._copy_with(protection_override=False)
 
     def find_protected(self, service: str, names: Sequence[str] | None = None) -> Flow[builtins.list[str]]:
         """Return the protected entries among ``names``, or in the whole service. Never prompts."""
@@ -362,6 +362,7 @@ class BaseOperations:
     # --- internals ----------------------------------------------------------------------------
 
     def _copy_with(self, **changes: Any) -> Self:
+        assert changes.keys() <= self.__dict__.keys()  # mypy cannot check these names
         other = object.__new__(type(self))
         other.__dict__.update(self.__dict__, **changes)
         other.__dict__.pop("texts", None)

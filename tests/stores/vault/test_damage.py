@@ -236,7 +236,7 @@ def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
 
 def test_repair_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     tried = []
-    monkeypatch.setattr(salvage, "repair_page", lambda raw, number, key, guess: tried.append(number))
+    monkeypatch.setattr(salvage, "repair_page", lambda raw, number, key, guess_nonce: tried.append(number))
     monkeypatch.setattr(Deadline, "passed", property(lambda self: len(tried) >= 2))
     assert not salvage.repair_pages(str(database(pristine)), LockedBuffer(32), Deadline(60))
     assert tried == [1, 2]
