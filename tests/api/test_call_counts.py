@@ -34,11 +34,12 @@ _SLABS = tuple(
         "_lock",
     )
 )
+_UNCOUNTED = (*_SLABS, "flow/request.py:Deadline._now")  # entered once any earlier test has shown a dialog
 
 
 def within(most: int, found: list[Counter[str]]) -> None:
     """The least of several, because a reply can come in two pieces."""
-    found = [Counter({name: count for name, count in each.items() if not name.startswith(_SLABS)}) for each in found]
+    found = [Counter({name: n for name, n in each.items() if not name.startswith(_UNCOUNTED)}) for each in found]
     entered = min(found, key=Counter.total)
     assert 0 < entered.total() <= most, "\n".join(f"{count} {name}" for name, count in entered.most_common())
 

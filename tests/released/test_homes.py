@@ -28,13 +28,14 @@ _CODE = {"hook"}  # checks whose output only this program's own hook runs, so th
 _MESSAGE = re.compile(r"\.(tried\[\d+\]\.why|held|not_asked\.the kernel) is '.+', and was '")  # prose within JSON
 
 # Answers that were wrong, by release and check: the position of the line, and what it answers today.
-_PRODUCTION = "made-up-production-9Sd4cX15\n{0}\npostgresql://app:{0}@localhost/shop\n".format(
-    "made-up-password-8Rc3bY04"
-)
+_DATABASE = "{0}\npostgresql://app:{0}@localhost/shop\n".format("made-up-password-8Rc3bY04")
+_DEVELOPMENT = {"status": 0, "content": f"made-up $ession 7Qb2aZ93\n{_DATABASE}3000\n"}
+_PRODUCTION = {"status": 0, "content": f"made-up-production-9Sd4cX15\n{_DATABASE}80\n"}
 CORRECTED = {
     # 1.4.0 silently omitted the settings of the imported files
     ("3ef5fb5", "import, run"): {1: {"content": '{\n  "PORT": "3000"\n}\n'}},
-    ("3ef5fb5", "import, profile"): {1: {"status": 0, "content": f"{_PRODUCTION}80\n"}},
+    ("3ef5fb5", "import, profile"): {0: _DEVELOPMENT, 1: _PRODUCTION},
+    ("3ef5fb5", "import, profile, undone"): {1: _DEVELOPMENT},
 }
 
 

@@ -24,36 +24,36 @@ frameworks = load(sys.argv[1], sys.argv[2])
 cf, sec, constant, pool = frameworks.cf, frameworks.sec, frameworks.constant, ReleasePool(frameworks)
 entry = {
     constant("kSecClass"): constant("kSecClassGenericPassword"),
-    constant("kSecAttrService"): pool.text("s"),
-    constant("kSecAttrAccount"): pool.text("a"),
+    constant("kSecAttrService"): pool.create_string("s"),
+    constant("kSecAttrAccount"): pool.create_string("a"),
 }
 """
 
 MISTAKES = {
-    "a double release": ("text = pool.text('x'); cf.CFRelease(text); cf.CFRelease(text)", "released for good"),
-    "use after release": ("text = pool.text('x'); cf.CFRelease(text); cf.CFStringGetLength(text)", "released for good"),
+    "a double release": ("text = pool.create_string('x'); cf.CFRelease(text); cf.CFRelease(text)", "released for good"),
+    "use after release": ("text = pool.create_string('x'); cf.CFRelease(text); cf.CFStringGetLength(text)", "released for good"),
     "the release of a constant": ("cf.CFRelease(constant('kSecClass'))", "a constant"),
     "the release of what is borrowed": (
-        "d = pool.dictionary(entry); s = cf.CFDictionaryGetValue(d, constant('kSecAttrService'))\n"
+        "d = pool.create_dictionary(entry); s = cf.CFDictionaryGetValue(d, constant('kSecAttrService'))\n"
         "cf.CFRelease(s); cf.CFRelease(s)\npool.release()",
         "released for good",
     ),
-    "a wrong type": ("cf.CFDataGetLength(pool.text('x'))", "type 7, not 20"),
+    "a wrong type": ("cf.CFDataGetLength(pool.create_string('x'))", "type 7, not 20"),
     "a NULL": ("cf.CFRelease(None)", "NULL"),
     "a key that a call does not take": (
-        "sec.SecItemDelete(pool.dictionary(entry | {constant('kSecReturnData'): frameworks.true}))",
+        "sec.SecItemDelete(pool.create_dictionary(entry | {constant('kSecReturnData'): frameworks.true}))",
         "the key kSecReturnData",
     ),
     "an unclean query": (
-        "sec.SecItemUpdate(pool.dictionary(entry | {constant('kSecValueData'): pool.text('x')}), pool.dictionary({}))",
+        "sec.SecItemUpdate(pool.create_dictionary(entry | {constant('kSecValueData'): pool.create_string('x')}), pool.create_dictionary({}))",
         "the key kSecValueData",
     ),
     "a value of the wrong type": (
-        "sec.SecItemAdd(pool.dictionary(entry | {constant('kSecValueData'): pool.text('x')}), None)",
+        "sec.SecItemAdd(pool.create_dictionary(entry | {constant('kSecValueData'): pool.create_string('x')}), None)",
         "type 7, not 20",
     ),
     "a deletion of more than one": (
-        "entry.pop(constant('kSecAttrAccount')); sec.SecItemDelete(pool.dictionary(entry))",
+        "entry.pop(constant('kSecAttrAccount')); sec.SecItemDelete(pool.create_dictionary(entry))",
         "more than one",
     ),
 }
@@ -81,14 +81,14 @@ def test_a_mistake_ends_the_process(keychain: KeychainDouble, mistake: str) -> N
 def test_all_data_at_once_is_refused_as_by_apple_s(keychain: KeychainDouble) -> None:
     code = """
         query = {constant("kSecReturnData"): frameworks.true, constant("kSecMatchLimit"): constant("kSecMatchLimitAll")}
-        print(sec.SecItemCopyMatching(pool.dictionary(entry | query), byref(c_void_p())))
+        print(sec.SecItemCopyMatching(pool.create_dictionary(entry | query), byref(c_void_p())))
     """
     assert _run(keychain, code).stdout == "-50\n"
 
 
 def test_a_pool_releases_once(keychain: KeychainDouble) -> None:
     code = """
-        with pool: pool.text("x")
+        with pool: pool.create_string("x")
         pool.release()
         pool.release()
         print(ctypes.CDLL(sys.argv[1]).double_live())
