@@ -20,7 +20,7 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from factorywager.detection.indirect_values import describe_indirect_value
-from factorywager.detection.names import is_setting
+from factorywager.detection.names import is_short_number_or_path
 from factorywager.errors import ArgumentValueError
 from factorywager.matching.logins import apply_secret_change
 from factorywager.matching.parts import MAX_SEPARATORS, MAX_TEXT_LENGTH, find_secret_parts
@@ -266,7 +266,9 @@ def test_its_own_reader_sees_the_new_secret_and_nothing_else(writer: str, data: 
     write, read = WRITERS[writer]
     plain = st.text("abcdefXYZ0123456789!%+-_.", min_size=8, max_size=30)
     old, new = data.draw(plain.filter(str.isalnum) if writer in SIMPLE else PASSWORDS), data.draw(PASSWORDS)
-    assume(not is_setting(old) and describe_indirect_value(old) is None)  # a path such as `./key.json` is no secret
+    assume(
+        not is_short_number_or_path(old) and describe_indirect_value(old) is None
+    )  # a path such as `./key.json` is no secret
     text = write(old)
     part = next((part for part in find_secret_parts(text) if part.text == old), None)
     assert part is not None, text

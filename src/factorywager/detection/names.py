@@ -155,7 +155,7 @@ def _classify_last_word(words: Sequence[str], text: str, *, last: bool, alone: b
         return False
     if word in _SECRET_WORDS:
         # a name may only begin like a secret's (SECRET_SANTA_DATE), so the value must not look like a setting
-        return True if last or not (_ORDINARY_VALUE.fullmatch(text) or is_setting(text)) else None
+        return True if last or not (_ORDINARY_VALUE.fullmatch(text) or is_short_number_or_path(text)) else None
     is_weak = word in _WEAK_WORDS and word != "key"
     if word == "dsn" and "://" in text and "@" not in text:
         is_weak = False  # no login: null://null, smtp://localhost:1025
@@ -179,7 +179,7 @@ def _split_compound(word: str) -> list[str]:
     return [part for part in (found["before"], found["word"], after) if part]
 
 
-def is_setting(text: str) -> bool:
+def is_short_number_or_path(text: str) -> bool:
     """Whether this is a setting about a secret: a short number (``MAX_TOKENS=4``) or a path (``PASSWORD=/run/…``)."""
     is_file = text.endswith((".json", ".pem", ".p12")) and len(text) < 64 and set(text).isdisjoint(":@= ")
     return (text.isdigit() and len(text) < 4) or text.startswith(_FOLDERS) or is_file

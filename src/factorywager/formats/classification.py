@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..detection.indirect_values import describe_indirect_value, mask_substitutions
 from ..detection.lazy_pattern import LazyPattern
-from ..detection.names import classify_name, is_ordinary_value, is_setting, name_implies_random_value
+from ..detection.names import classify_name, is_ordinary_value, is_short_number_or_path, name_implies_random_value
 from ..detection.placeholders import is_placeholder
 from ..detection.tokens import TokenKind, identify_token
 from ..model.named_tuple import NamedTuple
@@ -326,7 +326,7 @@ def _check_name_and_randomness(key: str, text: str) -> str | None:
     if (is_named is None or key.endswith('"')) and (container := _CONTAINER.match(key)) is not None:
         is_named = classify_name(container[1], text)
     if is_named:
-        return None if is_setting(text) else "name"
+        return None if is_short_number_or_path(text) else "name"
     if is_named is None:
         return "random" if _is_random(text) else None
     if not _ONE_PIECE.fullmatch(text) or name_implies_random_value(key):

@@ -25,7 +25,7 @@ def list_fields(variable: str, text: str) -> Iterator[tuple[str, str]]:
         elif isinstance(item, list):
             pending += [(name, each) for each in item]
         elif isinstance(item, dict):
-            pending += _name_members(name, item)
+            pending += _label_members(name, item)
 
 
 def _parse(text: str) -> Any:
@@ -36,7 +36,7 @@ def _parse(text: str) -> Any:
     return None
 
 
-def _name_members(name: str, members: dict[str, Any]) -> list[tuple[str, Any]]:
+def _label_members(name: str, members: dict[str, Any]) -> list[tuple[str, Any]]:
     """The members of an object.  In ``{"name": "auth_token", "value": …}`` the value's name stands beside it."""
     fields = {key.lower(): value for key, value in members.items()}
     label = next((fields[key] for key in _NAME_FIELDS if isinstance(fields.get(key), str)), None)

@@ -16,7 +16,7 @@ from ..detection.login import Login
 from .parts import SecretPart, SecretParts, find_secret_parts, is_within_size_limits
 from .tls_names import is_tls_option, normalize_name
 
-_LAST: Final = re.compile(r"(?P<parent>(?:.*\.)?)\"?(?P<name>[^.\"]+)\"?")
+_PARENT_AND_KEY: Final = re.compile(r"(?P<parent>(?:.*\.)?)\"?(?P<name>[^.\"]+)\"?")
 # The meaning of a member, by the end of its name.  The part before it names one server: DB_HOST and DB_USER.
 _FIELD: Final = re.compile(
     r"(?P<of>.*?)(?:(?P<user>username|userid|user|uid|login|usr)|(?P<password>password|passwd|passphrase|pass|pwd|pw)"
@@ -25,10 +25,16 @@ _FIELD: Final = re.compile(
     r"|(?P<engine>engine|scheme|dialect|adapter|driver|connection|protocol))"
 )
 _SEPARATORS: Final = re.compile(r"[\s_-]")
-_REPEATED: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
-_NESTED: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
+_DUPLICATE_SUFFIX: Final = re.compile(r"-[0-9]+\Z")  # `members` numbers the second option of a name
+_OPTIONS_PREFIX: Final = re.compile(r"(?i)\A(?:dialect)?options\.(?=ssl|tls)")  # Django, Sequelize
 _SERVICE: Final = re.compile(r"[?& ]service=|\Aservice=")
-_SHARED: Final = ("sslmode", "sslrootcert", "ssl", "tls", "usessl")  # apply to DB_HOST even without the prefix DB_
+_UNPREFIXED_TLS_OPTIONS: Final = (
+    "sslmode",
+    "sslrootcert",
+    "ssl",
+    "tls",
+    "usessl",
+)  # apply to DB_HOST even without the prefix DB_
 
 
 class FoundLogin(NamedTuple):
@@ -164,7 +170,7 @@ def _group_logins(parts: SecretParts, text: str = "") -> list[FoundLogin]:
         members = [member for member in members if member[0].rpartition(".")[2] != "service"]
     groups: dict[tuple[str, str], dict[str, SecretPart]] = {}
     for part in parts:
-        last = _LAST.fullmatch(part.name)
+        last = _PARENT_AND_KEY.fullmatch(part.name)
         field = None if last is None else _FIELD.fullmatch(_SEPARATORS.sub("", last["name"]).lower())
         # within a text that is certain, a password may look like a login
         if last is not None and field is not None and (part.is_certain or not parts.is_certain):
@@ -185,13 +191,15 @@ def _select_tls_options(members: list[tuple[str, str]], parent: str, prefix: str
     for full_name, text in siblings:
         if full_name.rpartition(".")[0] in names:  # a piece of an option that is also here in full
             continue
-        name = _NESTED.sub("", _REPEATED.sub("", full_name.removeprefix(parent).strip('"')))
+        name = _OPTIONS_PREFIX.sub("", _DUPLICATE_SUFFIX.sub("", full_name.removeprefix(parent).strip('"')))
         short = normalize_name(name)
         if not prefix:
             if is_tls_option(name) or name == "service":
                 yield name, text
-        elif short in _SHARED or (short.startswith(prefix) and is_tls_option(short.removeprefix(prefix))):
-            yield short if short in _SHARED else short.removeprefix(prefix), text
+        elif short in _UNPREFIXED_TLS_OPTIONS or (
+            short.startswith(prefix) and is_tls_option(short.removeprefix(prefix))
+        ):
+            yield short if short in _UNPREFIXED_TLS_OPTIONS else short.removeprefix(prefix), text
 
 
 def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.names import classify_name, is_setting
+from ..detection.names import classify_name, is_short_number_or_path
 from .tls_names import is_tls_option
 
 if TYPE_CHECKING:
@@ -164,7 +164,7 @@ def _is_secret(found: FoundValue) -> bool:
     if name_verdict:
         from ..detection.indirect_values import describe_indirect_value
 
-        return not is_setting(text) and describe_indirect_value(text) is None
+        return not is_short_number_or_path(text) and describe_indirect_value(text) is None
     if len(text) < _MIN_UNNAMED_LENGTH:
         return False
     from ..detection.heuristics import Appearance, classify_value

@@ -100,7 +100,7 @@ HOOK_STATE: Final = "FACTORYWAGER_HOOK"
 DELIVERED_VARIABLE: Final = (
     "FACTORYWAGER_DELIVERED"  # the variables that were set from a project; see `project.delivery_record`
 )
-WATCHED_VARIABLE: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
+WATCH_MARK_VARIABLE: Final = "FACTORYWAGER_WATCHED"  # marks the processes of a command under `run --watch`, on macOS
 POWERSHELL_PID: Final = "FACTORYWAGER_POWERSHELL"  # the PowerShell whose alias `fw` the hook has removed
 
 # `run --broker` sets it for its command, to the broker's address; it is not a setting.
@@ -185,7 +185,7 @@ class Settings:
             BROKER_ENV,
             BROKER_HOSTS,
             WITHHELD_VARIABLE,
-            WATCHED_VARIABLE,
+            WATCH_MARK_VARIABLE,
             *(each.variable for each in SETTINGS),
         }
         environment = self._layers.get("environment", {})

@@ -31,7 +31,10 @@ entry = {
 
 MISTAKES = {
     "a double release": ("text = pool.create_string('x'); cf.CFRelease(text); cf.CFRelease(text)", "released for good"),
-    "use after release": ("text = pool.create_string('x'); cf.CFRelease(text); cf.CFStringGetLength(text)", "released for good"),
+    "use after release": (
+        "text = pool.create_string('x'); cf.CFRelease(text); cf.CFStringGetLength(text)",
+        "released for good",
+    ),
     "the release of a constant": ("cf.CFRelease(constant('kSecClass'))", "a constant"),
     "the release of what is borrowed": (
         "d = pool.create_dictionary(entry); s = cf.CFDictionaryGetValue(d, constant('kSecAttrService'))\n"
@@ -45,7 +48,8 @@ MISTAKES = {
         "the key kSecReturnData",
     ),
     "an unclean query": (
-        "sec.SecItemUpdate(pool.create_dictionary(entry | {constant('kSecValueData'): pool.create_string('x')}), pool.create_dictionary({}))",
+        "sec.SecItemUpdate(pool.create_dictionary(entry | {constant('kSecValueData'): pool.create_string('x')}), "
+        "pool.create_dictionary({}))",
         "the key kSecValueData",
     ),
     "a value of the wrong type": (

@@ -20,8 +20,8 @@ from factorywager.operations import Operations
 from factorywager.project.migrated.file_records import FileTreatment
 from factorywager.stores.store import Options
 from factorywager.stores.team import storage
-from factorywager.stores.team.opened import UnlockedTeamFile
 from factorywager.stores.team.store import TeamStore
+from factorywager.stores.team.unlocked_file import UnlockedTeamFile
 from migration.workshop import Workshop
 
 from .conftest import Member

@@ -26,8 +26,8 @@ from factorywager.errors import (
 )
 from factorywager.stores.registry import open_user_store
 from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file
-from factorywager.stores.team.opened import UnlockedTeamFile
 from factorywager.stores.team.store import TeamStore
+from factorywager.stores.team.unlocked_file import UnlockedTeamFile
 from factorywager.system.files.exchange import FileDraft
 from harness import team
 from harness.command_line import CommandLine

@@ -13,7 +13,7 @@ from ...middleware.protection.envelope import Envelope, encrypt_value
 from ...model import Ref
 from ...model.secret import is_protected
 from ...records import journal as journal_format
-from ...records.exposure import ValueSearch, may_have_stored_entry
+from ...records.undo_copies import ValueSearch, may_have_stored_entry
 from ...stores.abilities import Former
 from .lines import BackupEntry
 

@@ -16,9 +16,9 @@ from ...model.secret import is_protected
 from ...operations import Operations, leaks, make_offline_middleware
 from ...project.migrated.file_records import MIGRATION_JOURNALS
 from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
-from ...records.exposure import MIN_SEARCH_LENGTH, ValueSearch, may_have_stored_entry, mentions_secret
 from ...records.journal import Journal
 from ...records.reader import JournalKind, JournalReader
+from ...records.undo_copies import MIN_SEARCH_LENGTH, ValueSearch, journal_names_entry, may_have_stored_entry
 from ...records.vaults import KeyStore, RecordVault
 from ...records.writer import JournalWriter
 
@@ -162,7 +162,7 @@ def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]
         try:
             journals = yield from matching.reader.journals()
             journals = [
-                each for each in journals if mentions_secret(kind.name, map(kind.codec.encode, each.items), ref)
+                each for each in journals if journal_names_entry(kind.name, map(kind.codec.encode, each.items), ref)
             ]
         finally:
             matching.close()
@@ -222,7 +222,7 @@ def _find_journals(
     search = ValueSearch(bytes(value.bytes) for value in values if journals and not is_protected(value))
     for journal in journals:
         items = [matching.kind.codec.encode(item) for item in journal.items]
-        if not mentions_secret(matching.kind.name, items, ref):
+        if not journal_names_entry(matching.kind.name, items, ref):
             contents = yield from matching.reader.read_all_saved(journal)
             has_moved = matching.kind.name == "integrations" and may_have_stored_entry(items, contents, ref)
             if not has_moved and not search.occurs_in(contents.values()):

@@ -17,7 +17,7 @@ from ...project.manifest_file import find_manifest_in
 from ...project.needs.declaration_drafts import DeclarationDrafts
 from ...project.needs.initial import derive_subproject_service
 from ...project.outcome import wipe_outcomes
-from ..importing.finding import may_include
+from ..importing.finding import can_manifest_cover
 from ..project_services import ProjectServices, find_common_folder, is_settings_folder
 from ..selection import find_tool_service
 from ..starting.folder import TASK_FILES
@@ -82,7 +82,7 @@ def find_destination(
     if not options.declare and is_settings_folder(folder):
         services = services._replace(derived=None)
     parent_manifest = None if project is None else project.manifest
-    is_member = project is not None and may_include(project.directory, folder)
+    is_member = project is not None and can_manifest_cover(project.directory, folder)
     if (
         options.declare
         and project is not None

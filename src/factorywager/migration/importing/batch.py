@@ -20,7 +20,7 @@ from ..plan import PrecomputedEdit
 from ..runs import MigrationSelector
 from ..selection import ChosenValue
 from ..transaction import MigrationProgress
-from .finding import find_repository_root, is_active_dotenv, may_include
+from .finding import can_manifest_cover, find_repository_root, is_active_dotenv
 from .manifests import draft_manifest
 from .planning import FolderPlan, ImportContext, plan_folder
 from .verifying import check_contents, check_delivery
@@ -70,7 +70,7 @@ def plan_batch(
         plans.append(plan)
     active = [plan for plan in plans if plan.moves]
     members = [plan.target.folder for plan in active if plan.target is not root]
-    members = [folder for folder in members if may_include(root.folder, folder)]
+    members = [folder for folder in members if can_manifest_cover(root.folder, folder)]
     root_plan = next((plan for plan in active if plan.target is root), None)
     drafts = {root.folder: draft_manifest(root, root_plan, members=members) if root_plan or members else None}
     for plan in active:

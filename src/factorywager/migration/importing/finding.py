@@ -41,7 +41,7 @@ def find_repository_root(folder: str) -> str | None:
     return None if is_within(os.path.realpath(folder), home) and is_within(home, os.path.realpath(top)) else top
 
 
-def may_include(root: str, folder: str) -> bool:
+def can_manifest_cover(root: str, folder: str) -> bool:
     """Whether the manifest in ``root`` may take a folder's secrets, or list the folder as a member.
 
     That of the home directory may not: it applies to every folder below it that is not in a repository.
@@ -100,7 +100,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
 def find_app_folder(path: str, root: str) -> str:
     """The folder of the app that a file belongs to: the nearest one above it, up to the folder of the import."""
     folder = os.path.dirname(path)
-    if is_within(folder, root) and not may_include(root, folder):
+    if is_within(folder, root) and not can_manifest_cover(root, folder):
         root = find_repository_root(folder) or folder
     while is_within(folder, root) and folder != root and not is_app(folder):
         folder = os.path.dirname(folder)

@@ -11,13 +11,13 @@ from ...project import value_files
 from ...project.location import COMMON_DOTENV_NAMES, is_within
 from ...system.git import read_committed_file
 from .finding import (
+    can_manifest_cover,
     find_app_folder,
     find_files,
     find_repository_root,
     is_active_dotenv,
     is_app,
     locate_file,
-    may_include,
 )
 from .readers import RepositorySurvey
 from .reading import ImportFile
@@ -114,8 +114,10 @@ def _find_root(base_folder: str, folders: Sequence[str]) -> str:
     first = folders[0]
     parent_project = find_project(os.path.dirname(first)) if len(folders) == 1 else None
     if parent_project is not None and (parent_project.manifest.members or parent_project.manifest.dotenvs):
-        return parent_project.directory if is_app(first) and may_include(parent_project.directory, first) else first
-    is_below = any(may_include(base_folder, folder) for folder in folders)
+        return (
+            parent_project.directory if is_app(first) and can_manifest_cover(parent_project.directory, first) else first
+        )
+    is_below = any(can_manifest_cover(base_folder, folder) for folder in folders)
     return (
         base_folder
         if is_below

@@ -102,7 +102,7 @@ def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout
         subject = "has a long or random value" if len(names) == 1 else "have long or random values"
         yield (
             f"{join_names(names)} in {file.display_path} {subject}; to move a secret that was missed, run "
-            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_setting=True)}`"
+            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_short_number_or_path=True)}`"
         )
 
 
@@ -185,11 +185,11 @@ def _group_names(candidates: Iterable[ImportCandidate]) -> list[tuple[ImportFile
     return list(groups.values())
 
 
-def _format_import(file: ImportFile, names: Sequence[str], *, is_setting: bool = False) -> str:
+def _format_import(file: ImportFile, names: Sequence[str], *, is_short_number_or_path: bool = False) -> str:
     """The command that moves these variables, and no committed default beside them."""
     only = (
         [word for name in names for word in ("--only", name)]
-        if is_setting or file.committed_content is not None
+        if is_short_number_or_path or file.committed_content is not None
         else []
     )
     return f"fw import {join_arguments([file.display_path, *only])}"

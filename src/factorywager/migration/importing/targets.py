@@ -17,7 +17,7 @@ from ...project.needs.declaration_drafts import DeclarationDrafts
 from ...project.needs.initial import derive_subproject_service
 from ...project.project import Project, load_project
 from ..project_services import ProjectServices
-from .finding import is_app, may_include
+from .finding import can_manifest_cover, is_app
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -93,7 +93,7 @@ def choose_manifest_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     listed = set() if table is None else {os.path.realpath(os.path.join(table.directory, each)) for each in table.files}
     new = [source for source in sources if source.path not in listed]
     is_shared = any(found.key in project.manifest.declarations for source in new for found in source.values)
-    return folder if is_shared or (new and not may_include(project.directory, folder)) else project.directory
+    return folder if is_shared or (new and not can_manifest_cover(project.directory, folder)) else project.directory
 
 
 def find_target(
@@ -144,7 +144,7 @@ def _choose_service(
         if service in (known.derived, services.default):
             subproject_service = (
                 derive_subproject_service(parent_project.manifest, folder)
-                if parent_project and may_include(parent_project.directory, folder)
+                if parent_project and can_manifest_cover(parent_project.directory, folder)
                 else None
             )
             service = subproject_service or known.derived or services.default

@@ -16,7 +16,7 @@ from ..origin import parse_base_url
 from ..remote import CachedLogin, Throttle
 from ..rest import RestAccess, send_unauthenticated
 from ..store import Terms
-from .translate import RAW, STORE, parse_response, translate
+from .translate import RAW_BODY_KEY, STORE, parse_response, translate
 
 _LOGIN_TTL: Final = 300.0  # seconds; a token lasts eight minutes
 
@@ -89,7 +89,7 @@ class ConjurIdentity:
             raise AuthenticationError(
                 "Conjur rejected your credentials", hint=hint, store=STORE, native=response.login_rejection_code
             )
-        return ConjurToken(base64.b64encode(response.body[RAW]).decode(), url)
+        return ConjurToken(base64.b64encode(response.body[RAW_BODY_KEY]).decode(), url)
 
 
 def _require_variable(variable: str) -> str:

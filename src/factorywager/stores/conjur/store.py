@@ -16,7 +16,7 @@ from ..rest import RestClient, RestResponse, RestStore
 from ..store import Options, Terms
 from .identity import ConjurIdentity
 from .names import decode_ref, encode_variable_id
-from .translate import RAW, STORE, is_absent_or_hidden, parse_response, translate
+from .translate import RAW_BODY_KEY, STORE, is_absent_or_hidden, parse_response, translate
 
 _PAGE: Final = 1000  # variables of one request
 
@@ -47,7 +47,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             return None
         response = yield from self._request("GET", "secrets", f"/{quote(variable, safe='')}{query}", terms)
         if response.ok:
-            return Secret(response.body[RAW])
+            return Secret(response.body[RAW_BODY_KEY])
         yield from self._describe(variable, terms)
         return None
 
@@ -136,7 +136,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
 def _parse_document(response: RestResponse, kind: type) -> Any:
     try:
-        found = json.loads(response.body[RAW])
+        found = json.loads(response.body[RAW_BODY_KEY])
     except ValueError:
         found = None
     if not isinstance(found, kind):

@@ -8,14 +8,14 @@ from ...errors import AccessDeniedError, AuthenticationError, TooLongError
 from ..rest import RestResponse, ServiceErrors
 
 STORE: Final = "conjur"
-RAW: Final = "raw"
+RAW_BODY_KEY: Final = "raw"
 """The member of a body with what was sent, as bytes: a value, or a document."""
 
 
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """The answer; a 404 that is not Conjur's own, but a proxy's, counts as a bad request."""
     if status < 400:
-        return RestResponse(status, "", {RAW: bytes(raw)})
+        return RestResponse(status, "", {RAW_BODY_KEY: bytes(raw)})
     response = RestResponse.parse(status, raw, lambda error: error.get("code"))
     return response._replace(status=400) if status == 404 and response.kind == "NotJson" else response
 

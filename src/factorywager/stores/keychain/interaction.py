@@ -1,8 +1,8 @@
 """`DialogGate`: controls whether the Security framework may show a dialog.
 
 For the login keychain this is a setting of the whole process (``SecKeychainSetUserInteractionAllowed``); the option of
-a single query (``kSecUseAuthenticationUI``) affects the data protection keychain only.  So calls that may prompt and
-calls that may not never run at the same time, and the setting is restored when the last of the latter ends.
+a single query (``kSecUseAuthenticationUI``) affects the data protection keychain only.  So interactive and
+non-interactive calls never overlap, and the setting is restored when the last non-interactive call ends.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ from .connection import KeyringConnection
 from .conversation import Conversation
 from .prompts import UNLOCK_HINT
 from .reads import MAX_SECRETS_PER_CALL, ReadItem
-from .states import MAX_KNOWN_READS
+from .states import MAX_CACHED_PATH_ATTEMPTS
 from .translate import STORE, StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
@@ -132,7 +132,7 @@ def read_by_cached_path(connection: KeyringConnection, ref: Ref, deadline: Deadl
     The reply counts only if the item is still known to be the entry when it arrives (see `KnownPaths`).
     """
     paths = connection.paths
-    for _ in range(MAX_KNOWN_READS):
+    for _ in range(MAX_CACHED_PATH_ATTEMPTS):
         since = paths.position
         path = paths.find(ref)
         if path is None:

@@ -132,7 +132,7 @@ RETRIES: Final[Mapping[FailureKind, RetryPolicy]] = {
 
 # Reads by a known path before the entry is searched for: while others change the collection without end, every
 # attempt may meet new items.  Our choice; churn in tests/middleware/cache rarely takes a second one.
-MAX_KNOWN_READS: Final = 3
+MAX_CACHED_PATH_ATTEMPTS: Final = 3
 # Listings of a service that changes while it is listed; the last one may lack an entry that moved meanwhile.
 MAX_LISTINGS: Final = 10
 

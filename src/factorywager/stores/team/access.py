@@ -36,7 +36,7 @@ from .file import (
     parse_line_names,
 )
 from .identity import IDENTITY_REF, TeamIdentity, needs_plugin, read_team_identities
-from .opened import UnlockedTeamFile, encrypt_keys_to_members
+from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members
 
 if TYPE_CHECKING:
     from contextlib import ExitStack

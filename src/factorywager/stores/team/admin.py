@@ -25,7 +25,7 @@ from .file import (
     new_key,
 )
 from .identity import check_public_keys, generate_identity
-from .opened import UnlockedTeamFile, decrypt_value, encrypt_keys_to_members
+from .unlocked_file import UnlockedTeamFile, decrypt_value, encrypt_keys_to_members
 
 T = TypeVar("T")
 

@@ -18,7 +18,7 @@ from ..abilities import revised
 from ..store import Options, Terms
 from .access import TeamAccess
 from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, make_damage_error
-from .opened import UnlockedTeamFile, decrypt_value, parse_time
+from .unlocked_file import UnlockedTeamFile, decrypt_value, parse_time
 
 if TYPE_CHECKING:
     from ...model.settings import Settings

@@ -3,7 +3,7 @@
 Signals that are sent only to us are forwarded to the program, once. Those that the terminal sends reach it without us,
 as it is in our process group; a `GroupSignalProbe` tells them apart. The program stays in that group, so that the
 terminal stops, continues and interrupts both, unless it has a terminal of its own (`TerminalSession`). A program that
-may be restarted is ended together with its descendants (`CommandTree`).
+may be restarted is ended together with its descendants (`ProcessTree`).
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from typing import Final, NoReturn
 from ..launch import Program
 from ..start import is_tracked_child
 from .child import FORWARDED_SIGNALS, ExecStatusPipe, fork_child, signal_own_group
-from .command_tree import CommandTree
+from .process_tree import ProcessTree
 from .relay import STREAM_NAMES, OutputFilter, OutputRelay
 from .reload_policy import ReloadPolicy
 from .signal_probe import GroupSignalProbe, keep_pending
@@ -57,7 +57,7 @@ class Supervisor:
         self._program = program
         self._make_filter = make_filter
         self._reload_policy = reload_policy
-        self._tree = CommandTree() if reload_policy is not None and reload_policy.restarts else None
+        self._tree = ProcessTree() if reload_policy is not None and reload_policy.restarts else None
         self.should_restart = False
         self._is_ending = False  # whether its user has asked for that
         self._kill_at: float | None = None

@@ -38,7 +38,7 @@ INTEGRATIONS: Final = JournalKind(
     relocate=lambda each, way: each._replace(path=way(each.path)),
 )
 
-_RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key; see `records.exposure`
+_RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key; see `records.undo_copies`
 
 
 class FileLayout(NamedTuple):

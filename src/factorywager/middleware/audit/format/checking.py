@@ -13,12 +13,12 @@ from hashlib import blake2b
 from typing import Any, Final
 
 from ....model.named_tuple import NamedTuple
-from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_stride
+from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_key_batch
 from .record import (
     AFTER_MAC,
     BEFORE_MAC,
     DIGEST_BYTES,
-    MAC_BYTES,
+    MAC_HEX_LENGTH,
     MAC_SLICE,
     LogRecord,
     decode_record,
@@ -130,15 +130,15 @@ def verify_intact(data: bytes, position: RecordPosition) -> RecordPosition | Non
             return None
         parts[0] = previous_mac + AFTER_MAC + b"\n" + parts[0]
         while len(keys) <= len(parts):
-            seed, more = derive_stride(seed)
+            seed, more = derive_key_batch(seed)
             keys += _split_keys(more)
         codes = b"".join(
             [blake2b(part, key=key, digest_size=DIGEST_BYTES).digest() for part, key in zip(parts, keys, strict=False)]
         )
-        previous_mac = last[:MAC_BYTES]
-        if last[MAC_BYTES:] != AFTER_MAC + b"\n":
+        previous_mac = last[:MAC_HEX_LENGTH]
+        if last[MAC_HEX_LENGTH:] != AFTER_MAC + b"\n":
             return None
-        if codes.hex().encode() != b"".join([part[:MAC_BYTES] for part in parts[1:]]) + previous_mac:
+        if codes.hex().encode() != b"".join([part[:MAC_HEX_LENGTH] for part in parts[1:]]) + previous_mac:
             return None
         del keys[: len(parts)]
         number += len(parts)

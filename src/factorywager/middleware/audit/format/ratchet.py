@@ -41,21 +41,21 @@ class RatchetStep(NamedTuple):
 
 def first_step(seed: bytes) -> RatchetStep:
     """The keys of record 0 of a log with this first seed."""
-    return RatchetStep(0, *derive_stride(seed))
+    return RatchetStep(0, *derive_key_batch(seed))
 
 
 def next_step(step: RatchetStep) -> RatchetStep:
     """The keys of the next record."""
     number, seed, keys = step
     keys = keys[KEY_BYTES:]
-    return RatchetStep(number + 1, seed, keys) if keys else RatchetStep(number + 1, *derive_stride(seed))
+    return RatchetStep(number + 1, seed, keys) if keys else RatchetStep(number + 1, *derive_key_batch(seed))
 
 
 def advance_to(step: RatchetStep, number: int) -> RatchetStep:
     """The keys of a later record, or of the same one."""
     _, seed, keys = step
     for _ in range(number // STRIDE - step.number // STRIDE):
-        seed, keys = derive_stride(seed)
+        seed, keys = derive_key_batch(seed)
     return RatchetStep(number, seed, remaining_keys(keys, number))
 
 
@@ -64,7 +64,7 @@ def remaining_keys(keys: bytes, number: int) -> bytes:
     return keys[number % STRIDE * KEY_BYTES - KEYS_BYTES :]
 
 
-def derive_stride(seed: bytes) -> tuple[bytes, bytes]:
+def derive_key_batch(seed: bytes) -> tuple[bytes, bytes]:
     """The seed of the next stride, and the keys of this one."""
     output = shake_256(seed).digest(SEED_BYTES + KEYS_BYTES)
     return output[:SEED_BYTES], output[SEED_BYTES:]
@@ -85,6 +85,6 @@ class RecordKeys:
         """The keys of one record."""
         stride_number = number // STRIDE - self._first
         while len(self._strides) <= stride_number:
-            self._strides.append(derive_stride(self._strides[-1][0]))
+            self._strides.append(derive_key_batch(self._strides[-1][0]))
         seed, keys = self._strides[stride_number]
         return RatchetStep(number, seed, remaining_keys(keys, number))

@@ -18,16 +18,16 @@ from json import JSONEncoder, loads
 from typing import Any, Final
 
 from ....model.named_tuple import NamedTuple
-from .ratchet import KEY_BYTES, RatchetStep, derive_stride
+from .ratchet import KEY_BYTES, RatchetStep, derive_key_batch
 
-MAC_BYTES: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
-INITIAL_MAC: Final = b"0" * MAC_BYTES  # stands before record 0
+MAC_HEX_LENGTH: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
+INITIAL_MAC: Final = b"0" * MAC_HEX_LENGTH  # stands before record 0
 
 BEFORE_MAC: Final = b',"code":"'
 AFTER_MAC: Final = b'"}'
-DIGEST_BYTES: Final = MAC_BYTES // 2
+DIGEST_BYTES: Final = MAC_HEX_LENGTH // 2
 
-MAC_SLICE: Final = slice(-MAC_BYTES - len(AFTER_MAC), -len(AFTER_MAC))  # where a line has it
+MAC_SLICE: Final = slice(-MAC_HEX_LENGTH - len(AFTER_MAC), -len(AFTER_MAC))  # where a line has it
 _HEAD_END: Final = MAC_SLICE.start - len(BEFORE_MAC)
 
 _json: Final = JSONEncoder(separators=(",", ":")).encode
@@ -126,7 +126,7 @@ def verify_lines(
         at += 1
         keys = keys[KEY_BYTES:]
         if not keys:
-            seed, keys = derive_stride(seed)
+            seed, keys = derive_key_batch(seed)
     return at, RatchetStep(number + at - start, seed, keys), previous_mac
 
 

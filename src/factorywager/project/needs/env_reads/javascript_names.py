@@ -13,7 +13,7 @@ from .quoting import BLANK
 
 _IDENTIFIER: Final = r"(?<![\w$.])[A-Za-z_$][\w$]*"
 _STRING: Final = re.compile(rf"([\"'`])({BLANK}+)\1")
-_STRINGS: Final = rf"\[[\s,\"'`{BLANK}]+\]"
+_STRING_ARRAY: Final = rf"\[[\s,\"'`{BLANK}]+\]"
 _INITIALIZER: Final = r"\s*(?::[^=;\n]+)?=\s*"  # with a type
 _MAX_LOOKBEHIND: Final = 50_000  # characters; only what a program has written is longer
 _DELIMITER: Final = re.compile(r"[{}()\[\];]")
@@ -32,8 +32,8 @@ def find_string_values(name: str, code: str, offset: int) -> Iterator[tuple[int,
     escaped = re.escape(name)
     parameters = rf"(?:\(\s*{escaped}\b[^()]*\)(?:\s*:[^=;{{}}]+)?|{escaped})\s*"
     lists = (
-        rf"\bfor\s*\(\s*(?:const|let|var)\s+{escaped}\s+of\s+(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\)",
-        rf"(?P<list>{_STRINGS}|{_IDENTIFIER})\s*\.\s*(?:forEach|map|flatMap|filter|find|some|every)\(\s*{parameters}=>",
+        rf"\bfor\s*\(\s*(?:const|let|var)\s+{escaped}\s+of\s+(?P<list>{_STRING_ARRAY}|{_IDENTIFIER})\s*\)",
+        rf"(?P<list>{_STRING_ARRAY}|{_IDENTIFIER})\s*\.\s*(?:forEach|map|flatMap|filter|find|some|every)\(\s*{parameters}=>",
     )
     functions = (
         rf"\bfunction\s+(?P<function>[\w$]+)\s*{parameters}(?=\{{)",
@@ -74,7 +74,7 @@ def _find_call_arguments(function: str, code: str) -> Iterator[tuple[int, int, b
 def _find_list_items(written: str, offset: int, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings of a list, or of the constant with this name."""
     if not written.startswith("["):
-        found = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRINGS})", code)
+        found = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRING_ARRAY})", code)
         if found is None:
             return
         offset = found.end()

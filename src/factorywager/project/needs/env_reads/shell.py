@@ -1,4 +1,4 @@
-"""Shell scripts: ``$NAME`` and ``${NAME…}`` of variables that the script itself does not set before."""
+"""Find the variables that a shell script reads (``$NAME``, ``${NAME…}``) without first assigning them."""
 
 from __future__ import annotations
 

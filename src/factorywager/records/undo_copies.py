@@ -1,7 +1,8 @@
-"""Decide whether a run's undo data holds a readable copy of an entry, for `protect`, `purge` and backups.
+"""Decide whether undo data holds a readable copy of an entry, for `protect`, `purge` and backups.
 
-A run that stored the entry always counts, however its files encode the value. Other runs may have kept the same file,
-or know the entry by a former name, so their data is also searched as `run --mask` searches a program's output.
+A migration, rotation, sync or integration that stored the entry always counts, however its files encode the value.
+Others may have kept the same file, or know the entry by an old name, so their data is searched for the value, in the
+encodings that `fw run --mask` recognizes.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from ..model.ref import HELPERS_SERVICE
 MIN_SEARCH_LENGTH: Final = 6  # bytes; a shorter value occurs in unrelated files
 
 
-def mentions_secret(kind: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> bool:
+def journal_names_entry(kind: str, items: Iterable[Mapping[str, Any]], ref: Ref) -> bool:
     """Return whether the encoded items of a migration, rotation or sync name an entry."""
     if kind == "syncs":
         return any(

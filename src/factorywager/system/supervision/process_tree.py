@@ -1,4 +1,4 @@
-"""`CommandTree`: the processes that a command has started, so that `run --watch` can end all of them.
+"""`ProcessTree`: the processes that a command has started, so that `run --watch` can end all of them.
 
 The command cannot get a process group of its own, which would take the terminal from the rest of its job. So its
 processes are found by their parents and, once those have exited, by a mark that they inherit. A process that starts a
@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from ...model.settings import WATCHED_VARIABLE
+from ...model.settings import WATCH_MARK_VARIABLE
 from ..descendants import ProcessInfo, create_mark, has_mark, list_processes, search_environments, set_mark
 from ..launch import Program
 
@@ -28,7 +28,7 @@ _GRACE: Final = 2.0  # seconds until SIGTERM follows another signal: a shell's b
 _MAX_KILL_ROUNDS: Final = 40  # rounds of SIGKILL, which does not end another user's process
 
 
-class CommandTree:
+class ProcessTree:
     """The descendants of one command."""
 
     def __init__(self) -> None:
@@ -44,7 +44,7 @@ class CommandTree:
         """Start the yielded program inside this block."""
         if sys.platform != "linux":
             program = program._replace(
-                environment={**program.environment, WATCHED_VARIABLE.encode(): b"%d" % self._mark}
+                environment={**program.environment, WATCH_MARK_VARIABLE.encode(): b"%d" % self._mark}
             )
         previous = set_mark(self._mark, _RLIMIT_RSS)
         try:
@@ -102,7 +102,7 @@ class CommandTree:
         if sys.platform == "linux":
             marked = {pid for pid in table if has_mark(pid, self._mark, _RLIMIT_RSS)}
         else:
-            marked = set(search_environments(f"{WATCHED_VARIABLE}={self._mark}"))
+            marked = set(search_environments(f"{WATCH_MARK_VARIABLE}={self._mark}"))
         known = {pid for pid, each in self._found.items() if pid in table and table[pid].started == each.started}
         members = marked | known | ({self._command} if is_running else set())
         while children := {pid for pid, each in table.items() if each.parent in members} - members:
