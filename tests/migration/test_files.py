@@ -354,24 +354,24 @@ def test_many_values_go_to_a_daemon_in_few_round_trips(
     workshop = Workshop(SecretServiceStore, directory / ".env")
     workshop.file.write_text(text(60, "many"))
     values, trips = workshop.in_file(), []
-    ask_all = Conversation.ask_all
+    request_all = Conversation.request_all
 
     def counted(self: Conversation, calls: list[object], *arrived: object) -> object:
         trips.append(len(calls))
-        return ask_all(self, calls, *arrived)
+        return request_all(self, calls, *arrived)
 
-    ask = Conversation.ask
+    request = Conversation.request
 
     def counted_one(self: Conversation, call: object) -> object:
         trips.append(1)
-        return ask(self, call)
+        return request(self, call)
 
-    monkeypatch.setattr(Conversation, "ask_all", counted)
+    monkeypatch.setattr(Conversation, "request_all", counted)
     workshop.migrate()
     assert workshop.held() == values
     assert len(trips) < 40, "each value was a conversation of its own"
     trips.clear()
-    monkeypatch.setattr(Conversation, "ask", counted_one)
+    monkeypatch.setattr(Conversation, "request", counted_one)
     assert workshop.undo()
     assert workshop.held() == {}
     assert len(trips) < 40, "each deletion was a conversation of its own"
