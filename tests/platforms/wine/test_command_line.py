@@ -109,7 +109,7 @@ def test_a_value_is_typed_at_a_console_unseen(wine: Wine, tmp_path: Path) -> Non
     console.expect(":")  # the question comes sign by sign, each with its own movements of the cursor
     console.type("made ux\x7fp\r")
     assert console.end() == 0
-    assert "x" not in console.screen.partition(":")[2].partition("stored")[0].replace("\x1b[?25", "")
+    assert "x" not in console.screen.partition(":")[2].partition("Stored")[0].replace("\x1b[?25", "")
     assert wine.factorywager("get", "-n", "typed", env=STORE).out == b"made up"
 
 

@@ -86,7 +86,8 @@ def test_invalid_bytes_are_shown_as_replacement_characters(wine: Wine, tmp_path:
 
 COLOURED = """
 out = output.Output()
-out.table(["NAME"], [["x"]]); out.failure("bad", None); out.progress("1 of 20"); out.progress("2"); out.progress(None)
+out.write_table(["NAME"], [["x"]]); out.write_error_text("bad", None)
+out.progress("1 of 20"); out.progress("2"); out.progress(None)
 """
 
 

@@ -134,7 +134,7 @@ def test_the_audit_log_has_every_use_and_no_value(shop: Shop) -> None:
 @pytest.mark.long
 def test_commands_that_give_or_decide_are_refused_behind_the_broker(shop: Shop) -> None:
     script = f"""
-for line in "get github-token" "export --secrets" "inject x" "allow" "rule add GITHUB_TOKEN api.example.test"; do
+for line in "get github-token" "export --secrets" "inject x" "allow" "agent rule add GITHUB_TOKEN api.example.test"; do
   "{sys.executable}" -m factorywager $line
   echo "$?"
 done

@@ -115,6 +115,8 @@ def test_docker_keeps_the_logins_and_logouts_since(machine: Isolated) -> None:
         nowhere = f"unix://{machine.home}/no-daemon"
         machine.check(docker, "-H", nowhere, "login", host, "-u", user, "--password-stdin", stdin=password.encode())
 
+    (machine.home / ".docker").mkdir()  # with no entry yet, docker would use any credential helper that is installed
+    (machine.home / ".docker/config.json").write_text('{"auths": {"a.test": {}}}')
     log_in("a.test", "ada", "made-up-old")
     log_in("b.test", "ada", "made-up-b")
     _integrate(machine, "docker")
