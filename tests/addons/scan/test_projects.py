@@ -84,7 +84,7 @@ def test_the_advice_for_a_team_secret_works_as_printed(shop: Shop, cwd: str) -> 
     shop.share_token()
     shop.write("leak.txt", TOKEN)
     assert shop.commit().status == 0
-    for verb, more in (("rotate", []), ("revoke", ["--done"])):
+    for verb, more in (("rotate", []), ("secret revoke", ["--done"])):
         advice = re.search(rf"`fw ({verb} .*?)`", shop.fw("scan", str(shop.directory), folder=cwd).err)
         assert advice is not None
         shop.must(*shlex.split(advice[1]), *more, folder=cwd, stdin=LIVE)

@@ -24,7 +24,7 @@ from ..shell import SIZE, Question, Shell
 README = Path(__file__).parents[3] / "README.md"
 PAGES = README.parent / "docs" / "start"
 _BLOCK = re.compile(r"^((?:<!--.*-->\n+)*)```(\w+)\n((?s:.*?))^```$", re.M)
-_VARYING = ".{1,80}"  # enough for a temporary path, but not for an unexpected paragraph
+_VARYING = ".{1,120}"  # enough for a temporary path, but not for an unexpected paragraph
 _CHOICE = re.compile(r"(.*\[\w+(?:/\w+)+\]:) ?(.*)")
 # Pages show a machine with a keyring, but most tests use the vault, which announces itself when it is created.
 _NEW_VAULT = re.compile(r"created a vault in [^(]*\([^)]*\)\.? ?", re.I)

@@ -23,7 +23,7 @@ INSTALLERS = ["npm", "pnpm", "pip", "uv", "cargo"]
 _SESSION = """
 import socket, subprocess, sys
 from factorywager.system import keyctl
-keyctl.join_new_session_keyring(linked=False)
+keyctl.join_new_session_keyring(link_user_keyring=False)
 keyctl.add_key(b"user", b"made-up", b"made-up", 7, keyctl.SESSION)
 listeners = [socket.create_server(name, family=socket.AF_UNIX) for name in ("\\0made-up", "server.sock")]
 sys.exit(subprocess.call(sys.argv[1:]))
