@@ -336,9 +336,9 @@ def call(*arguments):
     left -= 1
     return real(*arguments)
 keyctl._call = call
-kernel.keep(decode_header(open({str(home / "vault.header")!r}, "rb").read()), random_key(), 60)
+kernel.cache_key(decode_header(open({str(home / "vault.header")!r}, "rb").read()), random_key(), 60)
 """
-    subprocess.run([sys.executable, "-c", code], check=False, timeout=30)
+    assert subprocess.run([sys.executable, "-c", code], check=False, timeout=30).returncode in (0, -9)
     try:
 
         def mine() -> list[list[str]]:
