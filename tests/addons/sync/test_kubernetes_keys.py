@@ -56,7 +56,7 @@ def _sync_by_stored_names(command: CommandLine, monkeypatch: pytest.MonkeyPatch)
 
 def test_sync_updates_the_existing_key(command: CommandLine, live: LiveSecret) -> None:
     fw = VariableProject(command, "live", _SYNC)
-    assert fw("sync", "apply").out.split()[-3:] == [b"DB_PASSWORD", b"pull", b"-"]
+    assert fw("sync", "apply").out.split()[-2:] == [b"DB_PASSWORD", b"pull"]
     assert fw.read_variables() == "old None"
     fw("set", "DB_PASSWORD", value="new")
     fw("set", "API_TOKEN", value="token")

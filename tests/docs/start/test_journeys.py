@@ -41,10 +41,10 @@ def _follow_project_page(title: str, line: str, shell: Shell, until: str | None 
     else:
         imported = shell.type("fw import", [Question("[Y/n/choose]: ", "y")]).text
     assert line in imported
+    follow(page["See what is stored"], shell)  # before the app: under Wine, a server keeps the shell until it closes
     shown = follow(page[title], shell, until={line: until} if until else {}, statuses={line: status})
     assert f"port 3000, key {SECRET}\n" in shown
     _assert_short(page[""] + page[title], line)
-    follow(page["See what is stored"], shell)
 
 
 @pytest.mark.long

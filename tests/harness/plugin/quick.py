@@ -19,6 +19,8 @@ _WARM_INTERPRETER: Final = str(Path(__file__).parents[1] / "preloaded.py")  # ru
 
 
 def is_bare_run(config: pytest.Config) -> bool:
+    if config.option.help:  # pytest stops parsing there
+        return False
     return not (config.option.file_or_dir or config.option.keyword or config.option.markexpr != "not long")
 
 
