@@ -23,6 +23,7 @@ from ...project.trust import Trust
 from ...stores.team import storage as team_place
 from ...stores.team.file import STORE
 from ...system.files.descriptor import is_link
+from ...system.files.walking import walk_directory
 from ...system.repositories import list_search_path
 from .files import list_virtual_devices
 from .finding import Findings, UnsearchedPath
@@ -40,7 +41,7 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
         if (nearest := _find_above(os.path.realpath(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
         rules.set_root(path)
-        for directory, subdirectories, files in os.walk(path):
+        for directory, subdirectories, files in walk_directory(path):
             rules.enter_directory(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)

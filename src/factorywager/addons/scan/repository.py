@@ -13,6 +13,7 @@ from ...flow.time_slices import Steps
 from ...system.child import ChildProcess
 from ...system.files.descriptor import describe_skip_reason, read_at
 from ...system.files.reading import open_no_follow
+from ...system.files.walking import walk_directory
 from ...system.git import git_command
 from .archives import TEXT, ArchiveSearch
 from .finding import ScanTarget
@@ -343,7 +344,7 @@ def _as_lines(names: Iterable[str]) -> bytes:
 def _size_below(path: str) -> int:
     """The size of the files below a directory, in bytes."""
     size = 0
-    for directory, _, names in os.walk(path):
+    for directory, _, names in walk_directory(path):
         for name in names:
             with suppress(OSError):
                 size += os.lstat(os.path.join(directory, name)).st_size  # many

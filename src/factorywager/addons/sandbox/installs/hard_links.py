@@ -39,9 +39,10 @@ class InstalledFiles:
             if known.get(directory) != _read_stamp(directory) and not _is_npm_only(directory):
                 try:
                     copy_linked_files(directory)
-                except OSError as error:
+                except (OSError, RecursionError) as error:  # `os.fwalk` is recursive in Python 3.11
+                    reason = error.strerror if isinstance(error, OSError) else "it is nested too deeply"
                     raise PlatformError(
-                        f"cannot separate {directory} from the package cache: {error.strerror}",
+                        f"cannot separate {directory} from the package cache: {reason}",
                         hint="delete that directory, then run the command again",
                     ) from None
 
