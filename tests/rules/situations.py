@@ -115,6 +115,8 @@ class Profile:
     def after_import(world):
         world.user.env["FACTORYWAGER_PROFILE"] = "production"
 
+    enter = after_import  # `TeamColleague` has switched to another user by then
+
 
 class ModeFiles:
     """The same without a profile, and with a value in .env that .env.local overrides."""
