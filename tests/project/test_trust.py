@@ -110,3 +110,16 @@ def test_what_was_allowed_with_a_released_version_stays_so(
     record.write_text(json.dumps({"root": project.root, "digests": [released]}))
     record.chmod(0o600)
     assert Trust().is_allowed(project)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("line", ["run @web", "run -- true", "get TOKEN"])
+def test_the_hint_trusts_the_selected_profile(command, line):
+    (command.directory / "factorywager.toml").write_text(
+        '[project]\nname = "p"\n[profiles.production]\ninherits = ["default"]\n[commands.web]\nrun = ["true"]\n'
+        '[sources.tool]\nkind = "command"\ncommand = ["echo", "made-up"]\n[secrets.TOKEN]\nchain = ["tool"]\n'
+    )
+    assert command("allow").status == 0
+    assert "`fw allow --profile production`" in command("--profile", "production", *line.split()).err
+    assert command("allow", "--profile", "production").status == 0
+    assert command("--profile", "production", *line.split()).status == 0

@@ -190,7 +190,7 @@ class TeamFounder:
     def after_import(world):
         user, mate = world.user, User(world.folder / "teammate")
         (world.folder / "mate.pub").write_text(mate.do("team key"))
-        for line in ("team init ada", "allow", f"team add mate {world.folder}/mate.pub"):
+        for line in ("team init ada", "allow", "allow --profile default", f"team add mate {world.folder}/mate.pub"):
             user.do(line)
         synced = user.fw("sync apply --profile default")
         assert (synced.status, "local.shop/production" in synced.err) == (0, ".env.production" in world.texts)

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from typing import Final, NoReturn, TypeAlias
 
+    from ..errors import FactoryWagerError
     from .output import Output
     from .session import Session
 
@@ -163,14 +164,21 @@ def run_command_line(
                 check_store_is_vault(session)
             return print_result(command.run(session, options), output)
         except FactoryWagerError as error:
-            if error.service is not None and error.name is not None:
-                from ..model import Ref
-                from .secrets.error_wording import reword_error
-
-                reword_error(session, error, Ref(error.service, error.name))
+            _adapt_error(session, error)
             raise
         finally:
             session.close()
+
+
+def _adapt_error(session: Session, error: FactoryWagerError) -> None:
+    """Make the library's error use the names and options that the user typed."""
+    if error.hint is not None and session.options.profile:  # each profile is trusted separately
+        error.hint = error.hint.replace("`fw allow`", f"`fw allow{session.profile_option}`")
+    if error.service is not None and error.name is not None:
+        from ..model import Ref
+        from .secrets.error_wording import reword_error
+
+        reword_error(session, error, Ref(error.service, error.name))
 
 
 def _is_cwd_deleted() -> bool:

@@ -132,6 +132,8 @@ class Trust:
                 if self._read_digests(project)
                 else "this project is not trusted yet"
             )
+            if len(project.profiles) > 1 and self._read_digests(project):
+                reason += ", or you trusted another profile"
             where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
                 f"{project.root}: {reason}, so {consequence}",

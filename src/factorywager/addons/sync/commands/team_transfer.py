@@ -11,7 +11,7 @@ from ....cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name,
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ....model.plurals import format_count
 from ....model.ref import describe_store, variable_to_entry_name
 from ....project.team_file import MANUAL_SETUP_HINT
@@ -122,11 +122,7 @@ def _check_unattended(session: Session, transfer: Transfer, writes: Sequence[Pla
             f"this would push {', '.join(each.pair.name for each in writes)} to {TEAM_FILE_NAME}",
             hint="pass the names, or add --yes to confirm",
         )
-    try:
-        Trust().require(current.project(session), f"secrets are {transfer.verb}ed only by name or after confirmation")
-    except AccessDeniedError as error:  # each profile is trusted separately
-        error.hint = (error.hint or "").replace("`fw allow`", f"`fw allow{session.profile_option}`")
-        raise
+    Trust().require(current.project(session), f"secrets are {transfer.verb}ed only by name or after confirmation")
 
 
 def _apply_service(

@@ -3,8 +3,8 @@
 A trusted project can run the commands in its manifest, load variables into your shell, read files and secrets outside
 the project, and use your credentials with the servers that it lists. Review the manifest first.
 
-Trust applies to the current contents of the manifest files. Run `fw allow` again after they change, for example
-after a `git pull`. Use `fw project deny` to withdraw it.
+Trust applies to the selected profile and the current contents of the manifest files. Run `fw allow` again after they
+change, for example after a `git pull`. Use `fw project deny` to withdraw it.
 
 With `--shell`, the shell hook (`fw hook`) loads the project's variables when you enter its directory, so every program
 that you start there gets the secrets. This choice is yours alone, and is not written to the manifest. In a monorepo, it
