@@ -33,6 +33,8 @@ def test_a_command_behaves_as_without_run(command: CommandLine, name: str, way: 
     assert command("set", "token", stdin=VALUE.encode()).status == 0
     env = {**command.env, "TOKEN": "fw://com.factorywager.cli/token"}
     bare = BEHAVIOURS[name](Caller([], env))
+    if (name, way) == ("variables added", "watched on a Mac"):  # the mark by which it finds the command's processes
+        bare = ["FACTORYWAGER_WATCHED"]
     assert BEHAVIOURS[name](Caller(_WAYS[way], env)) == bare
 
 
