@@ -140,7 +140,7 @@ class TeamCopies:
             return []
         team_values = yield from read_entries(self.team, (pair.team for pair in specific))
         wipe_entries(team_values)
-        shared = {pair.name: pair for pair in reversed(specific) if pair.team in team_values}
+        shared = {pair.name for pair in specific if pair.team in team_values}
         candidates = [pair for pair in specific if pair.name in shared]
         own = yield from read_entries(self.own, (pair.own for pair in candidates))
         wipe_entries(own)

@@ -127,13 +127,10 @@ class Trust:
             UnavailableError: see `is_allowed`.
         """
         if not self.is_allowed(project):
-            reason = (
-                "the manifest has changed since you trusted it"
-                if self._read_digests(project)
-                else "this project is not trusted yet"
-            )
-            if len(project.profiles) > 1 and self._read_digests(project):
-                reason += ", or you trusted another profile"
+            reason = "this project is not trusted yet"
+            if self._read_digests(project):
+                other = ", or you trusted another profile" if len(project.profiles) > 1 else ""
+                reason = f"the manifest has changed since you trusted it{other}"
             where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
                 f"{project.root}: {reason}, so {consequence}",

@@ -172,7 +172,7 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
 
 
 def _find_host_lists(project: Project) -> list[str]:
-    """The places of ``hosts`` in the project's files; the last one counts."""
+    """Return the locations of ``hosts`` in the project's manifests; the last one takes effect."""
     layers = ManifestSearch(resolve_start_directory(None), os.environ).find_all(project.manifest.profiles).layers
     trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
     return [str(tree.place(("agents", "hosts"))) for tree in trees]

@@ -22,7 +22,6 @@ from ...project.resolver import Resolver
 from ...project.trust import Trust
 from ...stores.team import storage as team_place
 from ...stores.team.file import STORE
-from ...system.files.descriptor import is_link
 from ...system.files.walking import walk_directory
 from ...system.repositories import list_search_path
 from .files import list_virtual_devices
@@ -45,13 +44,10 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
             rules.enter_directory(directory, set(files))
             if has_manifest(directory, set(files)):
                 yield os.path.realpath(directory)
-            kept = {
-                name: os.path.join(directory, name)
-                for name in sorted(subdirectories)
-                if name not in _SKIPPED_DIRECTORIES
-            }
             subdirectories[:] = [
-                name for name, inner in kept.items() if not is_link(inner) and not rules.check_excluded(inner, True)
+                name
+                for name in sorted(subdirectories)
+                if name not in _SKIPPED_DIRECTORIES and not rules.check_excluded(os.path.join(directory, name), True)
             ]
             with suppress(OSError):
                 if subdirectories and os.stat(directory).st_dev in virtual:
