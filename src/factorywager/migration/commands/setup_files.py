@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from ...cli.project import current
 from ...flow import Deadline
 from ...project.dotenv.hiding import find_hiding_lines
+from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies, plan_links
 from ...project.dotenv.values import is_sample, list_used_variables
 from ...project.folder_services import find_folder_service, plan_service_record
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from ..importing.cautions import join_names
-from ..importing.linking import list_example_only, plan_blanks, plan_copies, plan_links
 
 if TYPE_CHECKING:
     from ...cli.session import Session

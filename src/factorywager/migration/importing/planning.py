@@ -16,6 +16,7 @@ from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.lines import get_shadowed_entry_name, is_turbo_reference, make_reference
 from ...project.dotenv.loaders import TURBO
 from ...project.dotenv.modes import is_test_path
+from ...project.dotenv.rewriting import replace_lines
 from ...project.dotenv.values import DotenvExpander, collect_dependencies, unquote_template
 from ...project.location import is_within
 from ..plan import read_value_to_store
@@ -23,7 +24,7 @@ from .choosing import ImportCandidate, ImportSelection, list_candidates
 from .entry_names import UNREAD_VALUE, EntryNamer
 from .obstacles import find_reason_to_stay
 from .reading import DOCKER_LOADER, ImportFile, list_dependents
-from .rewriting import replace_lines, replace_values
+from .rewriting import replace_values
 
 if TYPE_CHECKING:
     from ...flow import Flow

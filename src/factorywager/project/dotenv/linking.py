@@ -9,22 +9,23 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ArgumentValueError
 from ...model import Ref
 from ...model.reference import format_reference
-from ...project.dotenv.file_names import LOCAL_SUFFIX, parse_mode
-from ...project.dotenv.forms import choose_form
-from ...project.dotenv.layout import DotenvFile
-from ...project.dotenv.lines import make_reference
-from ...project.dotenv.loaders import TURBO
-from ...project.dotenv.values import is_sample, list_used_variables
-from ...project.location import is_within
-from ...project.manifest_file import ManifestChange
+from ...system.files.exchange import read_if_exists
 from ...system.git import read_committed_file
-from ..drafts import read
+from ..location import is_within
+from ..manifest_file import ManifestChange
+from ..value_files import CREDENTIALS_FILE
+from .file_names import LOCAL_SUFFIX, parse_mode
+from .forms import choose_form
+from .layout import DotenvFile
+from .lines import make_reference
+from .loaders import TURBO
 from .rewriting import replace_lines
+from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
     from ...flow import Deadline, Flow
-    from ...project.dotenv.layout import DotenvLayout
-    from ...project.manifest.compiled import Manifest
+    from ..manifest.compiled import Manifest
+    from .layout import DotenvLayout
 
 _EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
 
@@ -34,7 +35,8 @@ def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
     return [
         (example, ManifestChange(path, None, raw))
         for path, example in _find_examples(layout).items()
-        if not os.path.lexists(path) and (raw := read(os.path.realpath(example))) is not None
+        if not os.path.lexists(path)
+        and (raw := read_if_exists(os.path.realpath(example), CREDENTIALS_FILE)) is not None
     ]
 
 
@@ -104,7 +106,8 @@ def plan_links(
 
 
 def _read_editable(path: str) -> bytes | None:
-    if b"\0" in ((raw := read(path)) or b""):  # Windows PowerShell's `>` writes UTF-16
+    raw = read_if_exists(path, CREDENTIALS_FILE)
+    if b"\0" in (raw or b""):  # Windows PowerShell's `>` writes UTF-16
         raise ArgumentValueError(
             f"cannot update {os.path.relpath(path)}, which is not UTF-8",
             hint="save it as UTF-8, then run the command again",
