@@ -95,6 +95,18 @@ def test_every_entry_that_a_file_relies_on_is_handed_on(workshop: Workshop) -> N
     assert workshop.held() == {}
 
 
+def test_an_entry_stays_while_another_file_refers_to_it(on_vault: Workshop) -> None:
+    """The second file had another value, so it does not rely on the first one's. It still needs the entry."""
+    first = beside(on_vault, "a", "KEY=of-a\n")
+    second = beside(on_vault, "b", "KEY=of-b\n")
+    first.migrate(FileTreatment.REPLACE)
+    second.migrate(FileTreatment.REPLACE, force=True)
+    with on_vault.operations() as operations:
+        run(operations.set(Ref(on_vault.service, "key"), Secret("of-a")))
+    assert undo(first) == [("key", "kept")]
+    assert on_vault.held() == {"KEY": "of-a"}
+
+
 @pytest.mark.parametrize("order", list(itertools.permutations("abc")), ids="".join)
 @pytest.mark.parametrize("original", [{}, {"KEY": "original"}], ids=["new", "there before"])
 @pytest.mark.parametrize("treatment", [FileTreatment.KEEP, FileTreatment.REPLACE])
