@@ -1,0 +1,46 @@
+"""Take chosen walks, and count the steps that needed a warning: ``PYTHONPATH=tests python -m rules.twin python 1 40``.
+
+To test another checkout's source, add its ``src`` to ``PYTHONPATH``.
+"""
+
+from __future__ import annotations
+
+import argparse
+import collections
+import sys
+import tempfile
+from pathlib import Path
+
+from . import apps, walk
+
+
+def take_walks(options):
+    plan = walk.list_every_intention if options.tour else walk.draw_intentions
+    for seed in range(options.first, (options.last or options.first) + 1):
+        with tempfile.TemporaryDirectory() as folder:
+            project = walk.take_walk(Path(folder), options.app, seed, plan)
+        if options.scripts:
+            (options.scripts / f"{options.app}-{seed}.txt").write_text("\n".join(project.script))
+        if project.findings:
+            print(f"seed {seed}:\n{walk.format_findings(project)}", flush=True)
+        yield project
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("app", choices=apps.APPS)
+    parser.add_argument("first", type=int, help="the first seed")
+    parser.add_argument("last", type=int, nargs="?", help="the last seed")
+    parser.add_argument("--tour", action="store_true", help="take every intention once, instead of drawing them")
+    parser.add_argument("--scripts", type=Path, metavar="FOLDER", help="write each walk's commands and messages there")
+    projects = list(take_walks(parser.parse_args()))
+    print(walk.format_figures(projects))
+    for title, count in collections.Counter(title for project in projects for title in project.warned).most_common():
+        print(f"{count:5} {title}")
+    kinds = collections.Counter(finding.kind for project in projects for finding, _, _ in project.findings)
+    print("findings:", dict(kinds) or "none")
+    return bool(kinds)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

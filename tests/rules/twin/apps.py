@@ -1,0 +1,125 @@
+"""The apps, and every way of starting them. Each app prints the variables that it got from its real loader."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from typing import NamedTuple
+
+from harness.loaders import HOME, MODULES, find_node
+
+
+class Environment(NamedTuple):
+    file: str
+    options: tuple[str, ...]
+
+
+DEVELOPMENT = Environment(".env", ())
+PRODUCTION = Environment(".env.production", ("--profile", "production"))
+
+
+class App(NamedTuple):
+    """A project's code.
+
+    Attributes:
+        files: the code, by file name.
+        command: what starts it in development.
+        production: what starts it with ``.env.production`` over ``.env``.
+        names_production: whether the code itself names ``.env.production``. If not, a profile replaces that command.
+        expands: whether the loader expands ``${NAME}``, so that people build values from others.
+        is_container: whether the app gets only what the files say, and not the environment of its command.
+    """
+
+    files: dict[str, str]
+    command: str
+    production: str
+    names_production: bool = False
+    expands: bool = True
+    is_container: bool = False
+
+
+_PRINT_PYTHON = "print(json.dumps(dict(os.environ)))\n"
+_IMPORT_PYTHON = "import json\nimport os\n\nfrom dotenv import load_dotenv\n\n"
+_SERVICE = "services:\n  app:\n    image: shop\n    env_file: {}\n"
+
+APPS = {
+    "python": App(
+        {"requirements.txt": "python-dotenv\n", "app.py": f"{_IMPORT_PYTHON}load_dotenv()\n{_PRINT_PYTHON}"},
+        "python app.py",
+        """python -c 'import dotenv; dotenv.load_dotenv(".env.production"); import app'""",
+    ),
+    "python-modes": App(
+        {
+            "requirements.txt": "python-dotenv\n",
+            "app.py": f'{_IMPORT_PYTHON}if os.getenv("APP_ENV") == "production":\n'
+            f'    load_dotenv(".env.production")\nload_dotenv()\n{_PRINT_PYTHON}',
+        },
+        "python app.py",
+        "env APP_ENV=production python app.py",
+        names_production=True,
+    ),
+    "node": App(
+        {
+            "package.json": json.dumps({"scripts": {"start": "node index.js"}, "dependencies": {"dotenv": "17"}}),
+            "index.js": 'require("dotenv").config({ quiet: true });\nconsole.log(JSON.stringify(process.env));\n',
+        },
+        "node index.js",
+        """node -e 'require("dotenv").config({ path: ".env.production", quiet: true }); require("./index.js")'""",
+        expands=False,
+    ),
+    "compose": App(
+        {
+            "compose.yaml": _SERVICE.format(".env"),
+            "compose.production.yaml": _SERVICE.format("[.env, .env.production]"),
+        },
+        "docker-compose config --format json",
+        "docker-compose --env-file .env --env-file .env.production -f compose.production.yaml config --format json",
+        names_production=True,
+        is_container=True,
+    ),
+}
+
+
+def install_programs(app, user):
+    """Put the app's programs on the user's PATH."""
+    if "package.json" in app.files:
+        user.env["PATH"] = f"{find_node().parent}:{user.env['PATH']}"
+        user.env["NODE_PATH"] = str(MODULES)
+    if app.is_container:
+        user.env["PATH"] = f"{HOME.parent}/compose/compose:{user.env['PATH']}"
+
+
+def parse_variables(app, output):
+    printed = json.loads(output)
+    if app.is_container:
+        return printed["services"]["app"].get("environment", {})
+    return printed
+
+
+def choose_plain_command(app, environment):
+    return shlex.split(app.production if environment is PRODUCTION else app.command)
+
+
+def choose_command(app, environment):
+    """The command to which `fw` gives an environment's values."""
+    return choose_plain_command(app, environment if app.names_production else DEVELOPMENT)
+
+
+def start_without_fw(checkout, environment, variables):
+    return checkout.start(choose_plain_command(checkout.app, environment), variables)
+
+
+def start_with_run(checkout, environment, variables):
+    command = choose_command(checkout.app, environment)
+    return checkout.try_fw(["run", *environment.options, "--", *command], variables=variables)
+
+
+def start_after_export(checkout, environment, variables):
+    """As a script does that begins with ``eval "$(fw export --secrets)"``."""
+    exported = checkout.try_fw(["export", "--secrets", *environment.options], variables=variables)
+    if exported.status:
+        return exported
+    command = shlex.join(choose_command(checkout.app, environment))
+    (checkout.user.home / "exported").write_bytes(exported.out)
+    checkout.record("# with that output in ~/exported")
+    return checkout.start(["bash", "-c", f'eval "$(cat ~/exported)"; exec {command}'], variables)

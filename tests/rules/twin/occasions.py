@@ -1,0 +1,180 @@
+"""Intentions that change no value: importing, other ways of starting, branches, CI and leaving."""
+
+from __future__ import annotations
+
+import re
+
+from . import apps, changes, files, teamwork
+from .apps import DEVELOPMENT, PRODUCTION
+from .checkout import Checkout
+
+
+def import_project(project):
+    """Commit an example, copy it, fill in some keys, and import."""
+    founder = project.founder
+    filled = [name for name in files.SAMPLES if name == "API_TOKEN" or project.toss(0.4)]
+    values = {name: project.draw_value(DEVELOPMENT) for name in filled}
+    with project.step("import", founder):
+        committed = {".gitignore": ".env\n.env.production\n__pycache__\n", **project.app.files}
+        for file, text in (committed | {".env.example": files.build_example(project.app, {})}).items():
+            founder.write(file, text)
+        founder.shell("git init -qb main; git add -A; git commit -qm Start")
+        founder.edit_both(DEVELOPMENT, lambda _: files.build_example(project.app, values))
+        if project.toss(0.3):
+            _write_production(project)
+        _import_files(founder, founder.environments)
+        founder.shell("git init -qb main --bare ../../origin.git; git remote add origin ../../origin.git")
+        founder.shell("git add -A; git commit -qm Import; git push -qu origin main")
+
+
+def add_production(project, _person, _environment):
+    founder = project.founder
+    if PRODUCTION in founder.environments:
+        return
+    with project.step("add production", *project.people):
+        _write_production(project)
+        _import_files(founder, [PRODUCTION])
+        if project.shared is not None:
+            teamwork.push_keys(project, founder, PRODUCTION)
+        project.publish(founder)
+
+
+def _write_production(project):
+    names = ["DB_PASSWORD", "API_TOKEN"]
+    names += [name for name in ("STRIPE_KEY", "MAIL_PASSWORD") if project.toss()]
+    values = {name: project.draw_value(PRODUCTION) for name in names}
+    project.founder.environments.append(PRODUCTION)
+    project.founder.edit_both(PRODUCTION, lambda _: files.build_production(project.app, values))
+
+
+def _import_files(person, environments, *options):
+    person.fw("import", *options, *(environment.file for environment in environments))
+    for environment in environments:
+        person.stored |= {(environment, name): value for name, value in person.list_keys(environment).items()}
+
+
+def set_variable(project, person, environment):
+    """``NAME=value COMMAND``."""
+    with project.step("set a variable in the shell"):
+        project.compare(person, environment, variables=_draw_variable(project, person))
+
+
+def export_to_shell(project, person, environment):
+    variables = _draw_variable(project, person) if project.toss() else {}
+    with project.step("export to a shell"):
+        project.compare(person, environment, start=apps.start_after_export, variables=variables)
+
+
+def _draw_variable(project, person):
+    name = project.random.choice(["PORT", "API_HOST", *person.list_keys(DEVELOPMENT)])
+    if name in files.SETTINGS:
+        return {name: str(project.random.randrange(4000, 9000))}
+    return {name: project.draw_value(DEVELOPMENT)}
+
+
+def work_on_branch(project, person, environment):
+    """Change a key on a topic branch, look at the main branch, and merge. Nobody else works meanwhile."""
+    if len(project.people) > 1:
+        return
+    person.shell("git switch -qC topic")
+    project.branch = "topic"
+    project.random.choice([changes.add_key, changes.fill_blank, changes.change_key])(project, person, environment)
+    project.branch = "main"
+    with project.step("switch to the main branch", person):
+        person.shell("git switch -q main")
+    with project.step("merge a branch", person):
+        person.shell("git merge -q topic; git push -q origin main")
+
+
+def visit_old_branch(project, person, _environment):
+    """It may be older than the import."""
+    count = int(person.shell("git rev-list --count main"))
+    with project.step("switch to an old branch"):
+        person.shell(f"git switch -qC old main~{project.random.randrange(1, count)}")
+        project.compare(person, DEVELOPMENT)
+    with project.step("switch back", person):
+        person.shell("git switch -q main")
+
+
+def run_ci_job(project, person, environment):
+    """A fresh clone copies the example, and gets the team's keys through ``GITHUB_ENV``."""
+    teamwork.start_team(project, person, environment)
+    if project.shared is None:
+        return
+    with project.step("run a CI job"):
+        job = _prepare_job(project)
+        secrets = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(project.root / "ci-key")}
+        for name in project.list_stored_keys(DEVELOPMENT):
+            if not project.is_shared(DEVELOPMENT, name):
+                secrets[name] = project.draw_value(DEVELOPMENT)  # a repository secret
+            job.edit_twin(DEVELOPMENT, files.assign, name, secrets.get(name) or project.shared[DEVELOPMENT, name])
+        if not project.compare(job, DEVELOPMENT, inherited=secrets).has_started():
+            return
+        inherited = secrets | _load_secrets(job, secrets)
+        project.compare(job, DEVELOPMENT, inherited=inherited, start=apps.start_without_fw)
+        production = project.list_stored_keys(PRODUCTION)
+        is_shared = all(project.is_shared(PRODUCTION, name) and name not in secrets for name in production)
+        if production and is_shared and not project.app.names_production:
+            for name in production:
+                job.edit_twin(PRODUCTION, files.assign, name, project.shared[PRODUCTION, name])
+            project.compare(job, PRODUCTION, inherited=inherited)
+
+
+def _prepare_job(project):
+    founder = project.founder
+    if not (project.root / "ci-key").exists():
+        founder.shell("ssh-keygen -q -t ed25519 -N '' -C ci -f ../../ci-key")
+        founder.fw("team", "add", "ci", "../../ci-key.pub")
+        project.publish(founder)
+    job = project.clone(f"job{len(project.steps)}")
+    job.user.env |= {"CI": "true", "GITHUB_ACTIONS": "true"}
+    job.shell("cp .env.example .env")
+    return job
+
+
+def _load_secrets(job, secrets):
+    """Run the step "Load secrets" of the guide, and return what GitHub gives to later steps."""
+    path = job.user.home / "github-env"
+    path.touch()
+    job.fw("export", "--secrets", "--format", "github", variables=secrets | {"GITHUB_ENV": str(path)})
+    job.record("# later steps get the variables in that file")
+    entries = re.finditer(r"(?ms)^(\w+)(?:=([^\n]*)|<<(\S+)\n(.*?)\n\3)$", path.read_text())
+    return {entry[1]: entry[2] or entry[4] or "" for entry in entries}
+
+
+def leave_and_return(project, person, _environment):
+    edited = [name for name in files.KEYS for each in person.environments if person.has_edited(each, name)]
+    if edited or person.known or person is not project.founder:
+        return
+    _leave(project, person)
+    with project.step("import again", *project.people):
+        person.start_app = apps.start_with_run
+        _import_files(person, person.environments, "--force")
+        project.publish(person)
+
+
+def leave_for_good(project):
+    """The founder leaves first, so her teammate, and sometimes her worktree, must go on working."""
+    founder = project.founder
+    if project.toss(0.3):
+        project.people.append(_add_worktree(project))
+    _leave(project, founder)
+    for mate in project.people:
+        if mate.user is not founder.user:
+            _leave(project, mate)
+
+
+def _add_worktree(project):
+    founder = project.founder
+    worktree = Checkout("worktree", project.root, project.app, project.script, founder.user)
+    worktree.known = set(founder.known)
+    with project.step("add a worktree", worktree):
+        founder.shell("git worktree add -q ../../worktree/shop; cp .env ../../worktree/shop")
+        worktree.edit_twin(DEVELOPMENT, lambda _: founder.read_twin(DEVELOPMENT))
+    return worktree
+
+
+def _leave(project, person):
+    with project.step("leave", person, *project.list_others(person)):
+        person.try_fw(["import", "--undo", "--all"])
+        person.start_app = apps.start_without_fw

@@ -1,0 +1,133 @@
+"""The app gets the same values as its plaintext twin, or `fw` has named the variable and its advice works."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from typing import NamedTuple
+
+from . import apps, files
+from .checkout import mentions
+
+NOT_STARTED = "(the app did not start)"
+
+# The first two start the app or leave for good, and the others only show something.
+_NO_REPAIR = ("run", "import --undo", "get", "list", "check", "project explain", "help")
+
+
+class Difference(NamedTuple):
+    name: str
+    expected: str | None
+    seen: str | None
+
+    def __str__(self):
+        return f"{self.name} is {self.seen!r}, and {self.expected!r} in the twin"
+
+
+class Finding(NamedTuple):
+    kind: str
+    text: str
+
+
+class Comparison:
+    """One way of starting one person's app in one environment.
+
+    Attributes:
+        variables: what the caller has set, in both copies.
+        inherited: what only the copy with `fw` has in its environment.
+        named: the differences that `fw` has named in this step.
+        remaining: the differences that are left at the end.
+    """
+
+    def __init__(self, checkout, environment, start=None, variables=None, inherited=None):
+        self.checkout = checkout
+        self.environment = environment
+        self.start = start or checkout.start_app
+        self.variables = variables or {}
+        self.inherited = inherited or {}
+        self.named = []
+        self.findings = []
+        self.remaining = []
+        self.seen = {}
+
+    def judge(self):
+        self.remaining = self._find_differences()
+        for difference in list(self.remaining):
+            if difference in self.remaining and difference not in self.checkout.known:
+                self._judge_difference(difference)
+        self.checkout.known.update(self.remaining)
+
+    def has_started(self):
+        return all(difference.seen != NOT_STARTED for difference in self.remaining)
+
+    def _judge_difference(self, difference):
+        messages = self._find_messages(difference.name)
+        if not messages:
+            self._report("silent", str(difference))
+            return
+        self.named.append(difference)
+        commands = _list_advised_commands(messages, difference)
+        for words in commands:
+            needs_value = words[0] == "set" or (words[0] == "setup" and difference.seen == NOT_STARTED)
+            self.checkout.try_fw(words, difference.expected if needs_value else "", self.inherited)
+            self.remaining = self._find_differences()
+            if all(each.name != difference.name for each in self.remaining):
+                return
+        if commands:
+            self._report("advice", f"after `fw {shlex.join(commands[-1])}`, still {difference}")
+
+    def _find_messages(self, name):
+        """What the first command that named the variable said about it."""
+        for messages in self.checkout.messages:
+            naming = [message for message in messages if mentions(message, name)]
+            if naming:
+                return naming
+        return []
+
+    def _find_differences(self):
+        expected = self.checkout.start_twin(self.environment, self.variables)
+        done = self.start(self.checkout, self.environment, self.inherited | self.variables)
+        if done.status:
+            named = [name for name in files.NAMES if mentions(done.err, name)]
+            return [Difference(name, expected.get(name), NOT_STARTED) for name in named or ["everything"]]
+        self.seen = apps.parse_variables(self.checkout.app, done.out)
+        return [
+            Difference(name, expected.get(name), self.seen.get(name))
+            for name in files.NAMES
+            if expected.get(name) != self.seen.get(name) and not _follows_part(name, expected, self.seen)
+        ]
+
+    def find_leaks(self, production_values):
+        """Report production's values anywhere in a development run, unless the app's own code reads that file."""
+        if self.environment is apps.PRODUCTION or self.checkout.app.names_production:
+            return
+        expected = str(self.checkout.start_twin(self.environment, self.variables))
+        for name, seen in self.seen.items():
+            for value in production_values:
+                leak = Difference(name, None, value)
+                if value in seen and value not in expected and leak not in self.checkout.leaks:
+                    self.checkout.leaks.add(leak)
+                    self._report("leak", f"{name} has production's {value}")
+
+    def _report(self, kind, text):
+        self.findings.append(Finding(kind, f"{self.checkout.name}, {self.environment.file}: {text}"))
+
+
+def _follows_part(name, expected, seen):
+    """Whether a built value differs only as the variable does from which it is built. That one is judged."""
+    part = files.BUILT_FROM.get(name)
+    if part is None or not expected.get(name) or not seen.get(name):
+        return False
+    around_part = r"(?<=[:/]){}(?=@|/v)"
+    expected_form = re.sub(around_part.format(re.escape(expected.get(part) or "")), "$", expected[name])
+    return expected_form == re.sub(around_part.format(re.escape(seen.get(part) or "")), "$", seen[name])
+
+
+def _list_advised_commands(messages, difference):
+    """The commands that the messages advise, without those that would ask for a value that nobody has."""
+    lines = re.findall(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`", " ".join(messages))
+    commands = [shlex.split(line) for line in dict.fromkeys(lines) if not line.startswith(_NO_REPAIR)]
+    if difference.expected:
+        return commands
+    asking = ("set", "setup") if difference.seen == NOT_STARTED else ("set",)
+    return [words for words in commands if words[0] not in asking]
