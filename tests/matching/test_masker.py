@@ -139,6 +139,7 @@ def test_bytes_that_are_no_values_pass_unchanged(data: st.DataObject) -> None:
         ({"A": b"abcdefgh", "B": b"hxyzwvut"}, b"<abcdefgh>", b"<[masked:A]>"),  # one ends as the other begins
         ({"A": b"abcdefgh", "B": b"ghxyzwvut"}, b"<abcdefghxyzwvut>", b"<[masked:A]>"),  # they overlap
         ({"A": b"abcdefgh", "B": b"hgfedcba"}, b"abcdefghhgfedcba", b"[masked:A][masked:B]"),  # they are adjacent
+        ({"A": b"abcdabcd"}, b"<abcdabcdabcd>", b"<[masked:A]>"),  # it overlaps itself
         ({"P": b"hunter22", "U": b"pg://u:hunter22@h"}, b"pg://u:hunter22@h", b"[masked:U]"),  # one contains the other
         ({"P": b"hunter22", "U": b"pg://u:hunter22@h"}, b"pg://u:hunter22@x", b"pg://u:[masked:P]@x"),
         ({"U": b"pg://u:hunter%402@h", "P": b"hunter@2"}, b"hunter@2 hunter%402", b"[masked:P] [masked:P]"),

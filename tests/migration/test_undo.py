@@ -107,6 +107,19 @@ def test_an_entry_stays_while_another_file_refers_to_it(on_vault: Workshop) -> N
     assert on_vault.held() == {"KEY": "of-a"}
 
 
+def test_an_entry_stays_while_another_worktree_uses_it(on_vault: Workshop) -> None:
+    main = beside(on_vault, "main", "KEY=made-up\n")
+    main.migrate(FileTreatment.REPLACE)
+    linked = beside(on_vault, "linked", main.file.read_text())
+    # What `git worktree add` writes; see gitrepository-layout(5).
+    git_directory = main.file.parent / ".git/worktrees/linked"
+    git_directory.mkdir(parents=True)
+    (git_directory / "gitdir").write_text(f"{linked.file.parent}/.git\n")
+    (linked.file.parent / ".git").write_text(f"gitdir: {git_directory}\n")
+    assert undo(main) == [("key", "kept")]
+    assert on_vault.held() == {"KEY": "made-up"}
+
+
 @pytest.mark.parametrize("order", list(itertools.permutations("abc")), ids="".join)
 @pytest.mark.parametrize("original", [{}, {"KEY": "original"}], ids=["new", "there before"])
 @pytest.mark.parametrize("treatment", [FileTreatment.KEEP, FileTreatment.REPLACE])

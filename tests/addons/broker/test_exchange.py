@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from factorywager.addons.broker.exchange import ClientRequest, admit_request
+from factorywager.addons.broker.rejection import Rejection
 from factorywager.addons.broker.response_masker import GrpcResponseMasker, ResponseMasker, build_replacements
 
 from .running import API, MARK, VALUE, credential
@@ -75,6 +76,13 @@ def test_a_head_without_a_placeholder_passes_unchanged(headers: list[tuple[str, 
     sent = [(b"Host", API.encode()), *((name.encode(), text.strip().encode()) for name, text in texts)]
     found = admit_request(ClientRequest("GET", f"/{target}", sent, API, 443), [credential(API)])
     assert (found.target, list(found.headers), list(found.used)) == (f"/{target}", sent, [])
+
+
+@pytest.mark.parametrize("header", ["Cookie", "Referer", "Origin", "User-Agent", "Via", "Forwarded"])
+def test_no_value_goes_into_a_header_that_servers_log(header: str) -> None:
+    sent = [(b"Host", API.encode()), (header.encode(), MARK.encode())]
+    with pytest.raises(Rejection, match=f"cannot be sent in the {header.lower()} header"):
+        admit_request(ClientRequest("GET", "/", sent, API, 443), [credential(API)])
 
 
 def test_a_body_in_chunks_has_no_other_length() -> None:

@@ -242,6 +242,37 @@ def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice
     _set(alice, "made-up-two")
 
 
+def _merge_branch_of_removed_member(alice: Member, bob: Member, change: Callable[[], None]) -> None:
+    """Alice removes Bob, and then merges the lines of a change that he has made with the previous key."""
+    alice.add("bob", bob.key)
+    base = _rows(alice)
+    change()
+    added = [row for row in _rows(bob) if row not in base and "identity" in row]
+    assert added
+    _write(alice, base)
+    alice.remove("bob")
+    _write(alice, [*_rows(alice), *added])
+
+
+def test_somebody_added_with_a_previous_key_is_no_member(alice: Member, member: Make) -> None:
+    bob = member()
+    friend = member()
+    _merge_branch_of_removed_member(alice, bob, lambda: bob.add("friend", friend.key))
+    assert [line.names for line in alice.team().members] == [("alice",)]
+    alice.add("carol", member().key)  # encrypts the team's keys to every member
+    with pytest.raises(AccessDeniedError):
+        _get(friend)
+
+
+def test_a_value_under_a_previous_key_stays_untrusted_after_a_removal(alice: Member, member: Make) -> None:
+    bob = member()
+    alice.add("carol", member().key)
+    _merge_branch_of_removed_member(alice, bob, lambda: _set(bob, "made-up-by-bob", "new"))
+    alice.remove("carol")  # re-encrypts the file
+    with pytest.raises(ConflictError, match="bob"):
+        _get(alice, "new")
+
+
 def test_many_entries_are_stored_by_one_look_at_the_members(alice: Member, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a look for each, an import of a thousand values into a file of a hundred members took half a minute."""
     looks, me = [], UnlockedTeamFile.find_own_name

@@ -77,6 +77,11 @@ def _asking(cost: Argon2Cost) -> VaultHeader:
     return VaultHeader("0" * 32, "1" * 32, Mode.PASSPHRASE, cost=cost, salt=b"s" * 16, wrapped=b"w" * 60)
 
 
+def test_a_new_passphrase_has_the_documented_cost() -> None:
+    """docs/adr/0002-vault-engine.md promises 64 MiB and 3 passes, as RFC 9106 recommends."""
+    assert Argon2Cost() == Argon2Cost(memory=64 * 1024, passes=3)
+
+
 @pytest.mark.parametrize("cost", [(8, 1), (8 * MEMORY, PASSES), (MEMORY, 8 * PASSES)])
 def test_a_header_may_ask_for_the_most_and_the_least(cost: tuple[int, int]) -> None:
     header = _asking(Argon2Cost(*cost))
@@ -131,6 +136,12 @@ def test_a_value_opens_in_no_other_place(ref: Ref, other: Ref, revision: int, la
     for stranger in (ValueCipher("b" * 32, key(1)), ValueCipher("a" * 32, key(2))):
         with pytest.raises(CorruptError):
             stranger.decrypt(ref, revision, sealed)
+
+
+def test_each_encryption_has_a_new_nonce() -> None:
+    ciphers = [ValueCipher("a" * 32, key(1)) for _ in range(2)]  # as in two processes
+    rows = [cipher.encrypt(Ref("shop", "key"), 1, memoryview(b"made-up")) for cipher in ciphers for _ in range(50)]
+    assert len({row[:12] for row in rows}) == 100
 
 
 def test_names_do_not_run_into_each_other() -> None:
