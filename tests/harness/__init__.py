@@ -1,4 +1,20 @@
-"""What the suites stand on: a private bus, the real daemons, real Bun, children, a search of their memory.
+"""Servers, mocks and helpers for the tests. Most tests need only these ten:
 
-Nothing here sleeps and hopes: every wait is for a line, a bus name or a condition, and has a deadline.
+::
+
+    command_line.CommandLine  runs `fw` with the test's own home and store; the `command` fixture
+    terminal.at_terminal      runs `fw` on a terminal, to answer its prompts
+    caller.Caller             calls the blocking and the asyncio library alike; the `open_secrets` fixture
+    parts.require             finds a real program, or skips the test
+    process.eventually        waits until a condition holds
+    forks.fork                runs a function in a child that may be killed; `status_of` waits for it
+    plugin.repeats.often      scales a number of repetitions by `--share`
+    protection.protect        stores a protected secret; `make_unlocker` reads it without a prompt
+    team.begin                creates a team file with two members
+    servers.gnome_keyring     the real GNOME Keyring on a private bus; the `keyring` fixture
+
+The fixtures are in tests/conftest.py. For an imported project, use `import_files` and `run_env` in
+tests/migration/importing/workshop.py.
+
+No helper sleeps for a fixed time: each waits for a line, a bus name or a condition, and has a deadline.
 """

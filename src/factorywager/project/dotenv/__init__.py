@@ -17,4 +17,7 @@
     preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman
 
 docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.
+
+Most tests begin with an import, so they are in tests/migration/importing/, and in tests/migration/loaders/ if they run
+the real loaders. tests/project/dotenv/ checks which secrets a program must not get.
 """
