@@ -201,7 +201,7 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> 
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[Any]) -> Any:
     report = yield
     missing = parts.missing(call.excinfo.value) if call.excinfo else None
-    if missing is not None:  # whoever wanted to start the program: a test, a fixture, the harness
+    if missing is not None:  # whoever needed the program or package: a test, a fixture, the harness
         report.outcome = "skipped"
         report.longrepr = (str(item.path), item.location[1], missing)
     return _no_skip(report)
@@ -210,7 +210,22 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[Any]) -> 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Any:
     with _in_turn(collector):
-        return _no_skip((yield))
+        report = yield
+    # Only a test file can be skipped. A conftest.py that fails to import would end `pytest FOLDER` before this hook.
+    if report.failed and isinstance(collector, pytest.Module):
+        missing = parts.describe_missing_package(report.call.excinfo.value)
+        if missing is not None:
+            report.outcome = "skipped"
+            report.longrepr = (str(collector.path), 1, missing)
+            _forget_module(collector.path)
+    return _no_skip(report)
+
+
+def _forget_module(path: Path) -> None:
+    """pytest keeps a module whose import failed, so a file that imports from it would fail for another reason."""
+    for name, module in list(sys.modules.items()):
+        if name.endswith(path.stem) and getattr(module, "__file__", None) == str(path):
+            del sys.modules[name]
 
 
 @contextlib.contextmanager

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import os
 import subprocess
 import sys
@@ -9,14 +10,41 @@ from pathlib import Path
 
 import pytest
 
+from harness import parts
+
 TESTS = Path(__file__).parents[1]
 
 SKIPPING_TEST = "import pytest\ndef test_it(): pytest.skip('needs the moon')\ndef test_other(): pass\n"
 SKIPPING_MODULE = "import pytest\npytest.importorskip('the_moon')\ndef test_it(): pass\n"
+IMPORTING_TEST = "def test_it(): import the_moon\n"
+IMPORTING_MODULE = "import the_moon.craters\ndef test_it(): pass\n"
+
+
+@pytest.mark.parametrize(
+    ("module", "reason"),
+    [
+        ("the_moon.craters", "needs the_moon: install the `test` extra"),
+        ("factorywager.misspelled", None),
+        ("harness.misspelled", None),
+        ("pytest.misspelled", None),
+        ("hidden_by_the_test", None),
+    ],
+)
+def test_only_an_absent_package_is_a_reason_to_skip(
+    module: str, reason: str | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "hidden_by_the_test", None)
+    with pytest.raises(ModuleNotFoundError) as caught:
+        importlib.import_module(module)
+    assert parts.missing(caught.value) == reason
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("code", [SKIPPING_TEST, SKIPPING_MODULE], ids=["test", "module"])
+@pytest.mark.parametrize(
+    "code",
+    [SKIPPING_TEST, SKIPPING_MODULE, IMPORTING_TEST, IMPORTING_MODULE],
+    ids=["test", "module", "import in a test", "import in a module"],
+)
 @pytest.mark.parametrize(("ci", "passes"), [("true", False), ("", True)])
 def test_a_skip_is_a_failure_in_ci_only(code: str, ci: str, passes: bool, tmp_path: Path) -> None:
     module = tmp_path / "test_skipping.py"

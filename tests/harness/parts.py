@@ -126,7 +126,24 @@ def _find(program: str) -> str:
 
 
 def missing(error: BaseException) -> str | None:
-    """Why a test that ended with this error is skipped: it started a program that is not installed."""
+    """Why a test that ended with this error is skipped: it needs a program or package that is not installed."""
+    return _describe_missing_program(error) or describe_missing_package(error)
+
+
+def describe_missing_package(error: BaseException | None) -> str | None:
+    """What to install, if the error or one of its causes is the import of a third-party package that is absent."""
+    while error is not None and not isinstance(error, ModuleNotFoundError):
+        error = error.__cause__
+    if error is None or error.name is None:
+        return None
+    package = error.name.partition(".")[0]
+    # A test may have hidden the package through sys.modules, and a wrong name within a package is a mistake.
+    if package in sys.modules or package in sys.stdlib_module_names or importlib.util.find_spec(package):
+        return None
+    return f"needs {package}: install the `test` extra"
+
+
+def _describe_missing_program(error: BaseException) -> str | None:
     program = error.filename if isinstance(error, FileNotFoundError) else None
     package = _PACKAGES.get(os.fsdecode(program)) if isinstance(program, str | bytes | Path) else None
     return package and f"needs {os.fsdecode(program)}: install {package}"

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 import pytest
 
 from factorywager.stores.aws.store import AwsStore
-from harness.mocks.aws import Moto
+
+if TYPE_CHECKING:
+    from harness.mocks.aws import Moto
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Moto]:
+    from harness.mocks.aws import Moto  # needs boto3, and a conftest.py must load without it
+
     server = Moto(tmp_path_factory.mktemp("aws"))
     yield server
     server.stop()
