@@ -252,6 +252,32 @@ def test_a_monorepo_killed_at_many_lines_is_undone_completely(command: CommandLi
             break
 
 
+@pytest.mark.long
+def test_leaving_killed_at_many_lines_writes_the_present_when_it_is_repeated(command: CommandLine) -> None:
+    step = stride(200)
+    for number in count(random.randint(1, step), step):
+        root = command.directory / f"shop{number}"
+        root.mkdir()
+        here = CommandLine(root)
+        (root / ".env").write_text("API_TOKEN=made-up-old-1\nMAIL_TOKEN=made-up-mail-1\n")
+        (root / ".env.production").write_text("DB_PASSWORD=made-up-db-1\n")
+        assert here("import", ".env", ".env.production").status == 0
+        production = (root / ".env.production").read_text()
+        assert here("set", "API_TOKEN", stdin=b"made-up-new-1").status == 0
+        assert here("set", "MAIL_TOKEN", "--profile", "production", stdin=b"made-up-mail-2").status == 0
+        (root / ".env.production").write_text(production)  # as version 1.5.0 left it, without a line
+        status = status_of(fork(lambda: _import(here, number, "--undo", "--all")))  # noqa: B023
+        done = here("import", "--undo", "--all")
+        assert done.status in (0, 3), (number, done.err)
+        assert {path.name: path.read_text() for path in root.iterdir() if path.name != "factorywager.toml"} == {
+            ".env": "API_TOKEN=made-up-new-1\nMAIL_TOKEN=made-up-mail-1\n",
+            ".env.production": "DB_PASSWORD=made-up-db-1\nMAIL_TOKEN=made-up-mail-2\n",
+        }, number
+        if status != KILLED:
+            assert status == 0
+            break
+
+
 _PROJECT = "API_TOKEN=made-up-1234567\nPORT=80\n"
 
 

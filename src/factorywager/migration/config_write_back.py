@@ -45,15 +45,8 @@ def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]
     return files
 
 
-def plan_config_write_back(
-    file: FileWithPlaceholders, before: FileWithPlaceholders | None, stored: Mapping[StoredEntry, Secret]
-) -> WriteBack:
-    """A file from `read_config_files`, with the stored values in place of its references.
-
-    Args:
-        before: the same file before undoing, with the marks whose restored values are to be replaced too.
-    """
-    file = file._replace(placeholders=[*file.placeholders, *(() if before is None else before.placeholders)])
+def plan_config_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEntry, Secret]) -> WriteBack:
+    """A file from `read_config_files`, with the stored values in place of its references."""
     found, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
     for mark in file.placeholders:
         if mark.is_foreign:

@@ -29,7 +29,7 @@ def merge_original_lines(
         before: the file's bytes before the migration.
         declared: as `MigrationPlan.declared`.
     """
-    rewrite = _recompute_rewrite(fingerprints, file, before, declared)
+    rewrite = recompute_rewrite(fingerprints, file, before, declared)
     if rewrite is None:
         return None
     lines, result, at = now.split(b"\n"), list[bytes](), 0
@@ -61,7 +61,7 @@ def _has_all_values(file: FileRecord, before: bytes, now: bytes, text: bytes) ->
     return {**combined, **restored, **current} == combined
 
 
-def _recompute_rewrite(
+def recompute_rewrite(
     fingerprints: Fingerprints, file: FileRecord, before: bytes, declared: frozenset[str]
 ) -> FileRewrite | None:
     """The file as the migration changed it; only its fingerprint was kept."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from ..project.dotenv.header import remove_header
@@ -18,6 +18,7 @@ _STATEMENT: Final = re.compile(
     re.DOTALL,
 )
 _COMMENTED: Final = re.compile(r"#[ \t]+(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)[ \t]*[=:]")
+_SWITCHED_OFF: Final = re.compile(r"[ \t]*#[# \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)[ \t]*[=:]")
 
 
 class DotenvStatement(NamedTuple):
@@ -71,15 +72,46 @@ def list_commented(now: bytes, reverted: bytes) -> list[str]:
     return [found[1] for statement in added if statement.line is None and (found := _COMMENTED.match(statement.text))]
 
 
-def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
+def list_lost_settings(after: bytes, now: bytes) -> dict[str, DotenvStatement]:
+    """The lines that an import left as they were, and whose variables the file no longer has, even in a comment."""
+    current = split_statements(now)
+    mentioned = {_get_variable(statement) for statement in current}
+    mentioned |= {found[1] for statement in current if (found := _SWITCHED_OFF.match(statement.text))}
+    return {
+        statement.line.name: statement
+        for statement in split_statements(after)
+        if statement.line is not None and not statement.line.refers_to_store and statement.line.name not in mentioned
+    }
+
+
+def is_overwritten(after: bytes, now: bytes) -> bool:
+    """Whether a file has none of the lines that an import left, as after ``> .env``. No ordinary edit does that."""
+    texts = {statement.text for statement in split_statements(now) if statement.text.strip()}
+    return texts.isdisjoint(statement.text for statement in split_statements(after))
+
+
+def add_as_comments(raw: bytes, statements: Iterable[DotenvStatement]) -> bytes:
+    """The file with these lines at its end, commented out."""
+    return join_statements([*split_statements(raw), *map(_comment_out, statements)], raw)
+
+
+def revert_edit(before: bytes, after: bytes, now: bytes, *, only: Container[str] | None = None) -> bytes:
     """The file's current bytes with each line that an import changed as it was before.
 
     No value is lost: a line that the user has deleted comes back.  If the user has assigned the variable again, that
     line still counts, and the old one comes back as a comment.  So does a line that the user has commented out.
+    A setting that is gone comes back only if the file `is_overwritten`.
+
+    Args:
+        only: the variables to revert; no other line changes or comes back.
     """
     old, new, current = map(split_statements, (remove_header(before), remove_header(after), now))
     removed, added = _group_by_variable(_subtract(old, new)), _group_by_variable(_subtract(new, old))
+    skipped = [name for name in removed if only is not None and name is not None and name not in only]
+    still_commented = [_comment_out(statement) for name in skipped for statement in removed.pop(name)]
     names = removed.keys() - {None}
+    if only is None and is_overwritten(after, now):
+        removed |= {name: [statement] for name, statement in list_lost_settings(after, now).items()}
     untouched = {statement.text for statement in new if statement.has_value}
     assigned = {
         _get_variable(statement) for statement in current if statement.has_value and statement.text not in untouched
@@ -95,6 +127,7 @@ def revert_edit(before: bytes, after: bytes, now: bytes) -> bytes:
     kept = Counter(statement.text for statement in old if statement.line is not None and not statement.has_value)
     kept &= Counter(statement.text for statement in new)
     extra = Counter(statement.text for statement in added.get(None, ()))
+    extra -= Counter(row for statement in still_commented for row in statement.text.splitlines())
     groups: list[list[DotenvStatement]] = [[]]
     places: dict[str | None, int] = {}
     for statement in current:

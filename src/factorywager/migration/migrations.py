@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple, TypeAlias
+from collections.abc import Callable, Container, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from ..errors import ArgumentValueError, ConflictError
 from ..flow import Flow
@@ -27,6 +27,11 @@ from .selection import ChosenValue
 from .transaction import MigrationContext, MigrationProgress
 from .undo import dry_run_undo, undo
 from .undo_entries import DryRunState, UndoneItem
+
+if TYPE_CHECKING:
+    from ..model import Ref
+    from .leaving.cleanup import Cleanup
+    from .leaving.originals import ImportedFile
 
 OnPlan: TypeAlias = Callable[[MigrationPlan], None]
 
@@ -153,6 +158,36 @@ class Migrator:
         journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
         return journal, (yield from self._dry_run_undo(journal, journals, state, force=force))
 
+    def read_imported_files(self, journal: Journal[FileRecord]) -> Flow[list[ImportedFile]]:
+        """What a journal has recorded about its files."""
+        from .leaving.originals import read_imported_files
+
+        assert self._records is not None  # it has a journal
+        return (yield from read_imported_files(self._records, (yield from self._read_fingerprints()), journal))
+
+    def plan_cleanup(
+        self,
+        selector: MigrationSelector,
+        chosen: Sequence[Journal[FileRecord]],
+        only_copies: Container[Ref],
+        *,
+        needs_manifests: bool,
+    ) -> Flow[Cleanup]:
+        """See `leaving.cleanup.plan_cleanup`; the selector tells where files have moved."""
+        from .leaving.cleanup import Cleanup, plan_cleanup
+
+        if not chosen:
+            return Cleanup({}, set(), keeps_manifests=True)
+        assert self._records is not None  # it has a journal
+        journals = selector.update_moved_paths((yield from self.list_journals()))
+        context = self._make_context(ignore_progress, MigrationProgress())
+        fingerprints = yield from self._read_fingerprints()
+        return (
+            yield from plan_cleanup(
+                context, self._records, fingerprints, chosen, journals, only_copies, needs_manifests=needs_manifests
+            )
+        )
+
     def dry_run_resume(
         self, selector: MigrationSelector = ANY_MIGRATION
     ) -> Flow[tuple[Journal[FileRecord], list[UndoneItem]]]:
@@ -262,6 +297,15 @@ class Migrator:
         return journal, (
             yield from undo(context, self._writer, journal, journals, force=force, keep_shared=keep_shared)
         )
+
+    def clean_up(self, selector: MigrationSelector, cleanup: Cleanup, progress: OnProgress) -> Flow[None]:
+        """Carry out a plan from `plan_cleanup` for the latest of these migrations."""
+        from .leaving.cleanup import clean_up
+
+        journals = selector.update_moved_paths((yield from self.acquire_lock()))
+        journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
+        assert self._writer is not None  # it has a journal
+        yield from clean_up(self._make_context(progress, MigrationProgress()), self._writer, journal, journals, cleanup)
 
     def forget(
         self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False

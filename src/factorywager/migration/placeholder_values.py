@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from typing import TYPE_CHECKING
 
@@ -39,6 +39,7 @@ class PlaceholderValues:
         self.reference_values: dict[StoredEntry, Secret] = {}
         self.absent: set[StoredEntry] = set()
         self._operations = operations if is_needed else operations.locked()
+        self._resolved: list[dict[str, Secret | str]] = []  # kept only to be wiped
         self._open_store = open_store
         self._is_needed = is_needed
 
@@ -53,6 +54,31 @@ class PlaceholderValues:
                         yield from self._resolve_marks(resolver, marks, found)
                     except FactoryWagerError as error:
                         found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
+
+    def resolve_variables(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, Secret | str]]:
+        """Return what `run` delivers from a source for these variables, or why no file can hold it."""
+        declared = resolver.manifest.declarations
+        marks = [Placeholder(-1, name, (), is_template=bool(declared[name].expand)) for name in names]
+        found: dict[str, Secret | str] = {}
+        self._resolved.append(found)
+        try:
+            yield from self._resolve_marks(resolver, marks, found, files_first=True)
+        except FactoryWagerError as error:
+            found |= dict.fromkeys((name for name in names if name not in found), self._describe(error))
+        as_files = [name for name in found if declared[name].file is not None]
+        return found | dict.fromkeys(as_files, "`fw run` delivers it as a file")
+
+    def read_entries(self, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret]]:
+        """Return those of these entries that can be read; they are added to `reference_values` or `absent`."""
+        places = [StoredEntry(None, ref) for ref in refs]
+        names: dict[str, set[str]] = {}
+        for place in places:
+            if place not in self.reference_values and place not in self.absent:
+                names.setdefault(place.ref.service, set()).add(place.ref.name)
+        for service, entry_names in names.items():
+            found = yield from self._operations.get_readable(service, sorted(entry_names))
+            self._add_entries(None, service, entry_names, found)
+        return {place.ref: self.reference_values[place] for place in places if place in self.reference_values}
 
     def follow_references(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
         """Fill `reference_values` and `absent` for the placeholders that `resolve` has not answered."""
@@ -73,28 +99,39 @@ class PlaceholderValues:
                 if self._is_needed:
                     raise
                 continue
-            self.reference_values |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
-            self.absent |= {StoredEntry(store, Ref(service, name)) for name in entry_names if name not in found}
+            self._add_entries(store, service, entry_names, found)
 
     def wipe(self) -> None:
         """Zero the values."""
         for value in (
             *self.reference_values.values(),
-            *(each for found in self.delivered.values() for each in found.values()),
+            *(each for found in (*self.delivered.values(), *self._resolved) for each in found.values()),
         ):
             if isinstance(value, Secret):
                 value.wipe()
 
+    def _add_entries(self, store: str | None, service: str, names: Iterable[str], found: Mapping[str, Secret]) -> None:
+        self.reference_values |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
+        self.absent |= {StoredEntry(store, Ref(service, name)) for name in names if name not in found}
+
     def _resolve_marks(
-        self, resolver: Resolver, marks: Sequence[Placeholder], found: dict[str, Secret | str]
+        self,
+        resolver: Resolver,
+        marks: Sequence[Placeholder],
+        found: dict[str, Secret | str],
+        *,
+        files_first: bool = False,
     ) -> Flow[None]:
         """A file gets the stored text if `run` would expand it, reject it, or prefer that of ``.env.local``."""
         raw = {mark.variable: mark.is_shadowed for mark in marks if mark.is_shadowed or mark.is_template}
-        outcomes = yield from resolver.resolve_all([mark.variable for mark in marks if mark.variable not in raw])
+        names = [mark.variable for mark in marks if mark.variable not in raw]
+        outcomes = yield from resolver.resolve_all(names, files_first=files_first)
         try:
             for name, outcome in outcomes.items():
                 if outcome.error is not None:
                     found[name] = self._describe(outcome.error)
+                elif outcome.status in (ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE):
+                    found[name] = "each run gets a new value"
                 elif outcome.status is ValueStatus.INVALID:
                     raw[name] = False
                 elif outcome.value is not None and not resolver.dotenv.is_from_file(outcome):

@@ -110,7 +110,7 @@ def undo(
         context, writer.reader, writer.fingerprints, journal, journals, restore_plan.only_copies
     )
     if keep_shared:
-        verdicts = yield from _keep_shared(context, writer.reader, journal, verdicts)
+        verdicts = yield from keep_shared_entries(context, writer.reader, journal, verdicts)
     yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
@@ -134,12 +134,12 @@ def dry_run_undo(
     verdicts = yield from decide_verdicts(
         context, records, fingerprints, journal, journals, restore_plan.only_copies, dry_run_state
     )
-    verdicts = yield from _keep_shared(context, records, journal, verdicts)
+    verdicts = yield from keep_shared_entries(context, records, journal, verdicts)
     yield from dry_run_state.add_verdicts(records, journal, verdicts)
     return [*restore_plan.list_undone_items(), *manifest_items, *(verdict.item for verdict in verdicts)]
 
 
-def _keep_shared(
+def keep_shared_entries(
     context: MigrationContext,
     records: JournalReader[FileRecord],
     journal: Journal[FileRecord],
@@ -181,9 +181,9 @@ def _plan_restores(
         )
         if target is None:
             continue
-        raw = yield from _read_backup(records, fingerprints, journal, number)
+        raw = yield from read_backup(records, fingerprints, journal, number)
         if target.is_changed:
-            raw = yield from _merge_file(records, fingerprints, journal, target, raw)
+            raw = yield from _merge_file(records, fingerprints, journal, target, raw, dry_run_state.lost)
             target = target._replace(merged=raw)
         yield context.make_work_request(partial(_check_restorable, journal, target, raw))
         restore_plan.files_to_restore.append(target)
@@ -218,12 +218,9 @@ def _plan_restore(
     if now is not None and before(now):
         return None
     if now is None and not force:
-        raise ConflictError(
-            f"{file.given} no longer exists; nothing was undone",
-            hint=_advise_on_missing_file(journal, file.path),
-        )
+        raise build_missing_error(file, journal.identity)
     if now is not None and not begun:
-        only_copies |= _list_removed_entries(fingerprints, file, now)
+        only_copies |= list_removed_entries(fingerprints, file, now)
         return None
     is_changed = now is not None and not after(now)
     if is_changed and old.path != file.path:
@@ -236,7 +233,7 @@ def _plan_restore(
     return _FileToRestore(number, file, old.path, now, is_changed and not force)
 
 
-def _read_backup(
+def read_backup(
     records: JournalReader[FileRecord], fingerprints: Fingerprints, journal: Journal[FileRecord], number: int
 ) -> Flow[bytes]:
     """The content that a file gets back.
@@ -281,14 +278,18 @@ def _merge_file(
     journal: Journal[FileRecord],
     target: _FileToRestore,
     before: bytes,
+    lost: dict[str, list[str]],
 ) -> Flow[bytes]:
     """The file's current bytes with the values that have left it.
+
+    Args:
+        lost: see `DryRunState.lost`.
 
     Raises:
         ConflictError: the lines that they have left are no longer there.
     """
     from .merging import merge_original_lines
-    from .merging_edits import revert_edit
+    from .merging_edits import list_lost_settings, revert_edit
 
     edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(target.number))
     if edited is not None:
@@ -299,7 +300,9 @@ def _merge_file(
             from .mcp.undoing import revert_import
 
             return revert_import(target.file, original or before, edited, target.now or b"")
-        return revert_edit(original or before, edited, target.now or b"")
+        reverted = revert_edit(original or before, edited, target.now or b"")
+        lost.setdefault(target.path, list(list_lost_settings(edited, reverted)))
+        return reverted
     result = merge_original_lines(
         fingerprints, target.file, before, target.now or b"", (yield from file_records.read_declared(records, journal))
     )
@@ -315,17 +318,23 @@ def _build_modified_error(file: FileRecord) -> ConflictError:
     )
 
 
-def _advise_on_missing_file(journal: Journal[FileRecord], path: str) -> str:
+def build_missing_error(file: FileRecord, run: str) -> ConflictError:
+    """The error for a migrated file that is gone; ``run`` is the identity of its journal."""
+    return ConflictError(
+        f"{file.given} no longer exists; nothing was undone", hint=_advise_on_missing_file(run, file.path or "")
+    )
+
+
+def _advise_on_missing_file(run: str, path: str) -> str:
     if os.path.isdir(os.path.dirname(path)):
         return "recreate the original file (force=True)"
     return (
         f"restore the file's folder, or keep the secrets and delete the migration record with "
-        f"`fw secret migrate --forget "
-        f"--run {journal.identity}`"
+        f"`fw secret migrate --forget --run {run}`"
     )
 
 
-def _list_removed_entries(fingerprints: Fingerprints, file: FileRecord, now: bytes) -> set[str]:
+def list_removed_entries(fingerprints: Fingerprints, file: FileRecord, now: bytes) -> set[str]:
     """The entries whose values are no longer in the file."""
     try:
         file_format = registry.by_name(file.format or "")
@@ -359,14 +368,14 @@ def _check_restorable(journal: Journal[FileRecord], target: _FileToRestore, raw:
     elif not os.path.isdir(os.path.dirname(target.path)):
         raise ConflictError(
             f"the folder of {target.path} no longer exists; nothing was undone",
-            hint=_advise_on_missing_file(journal, target.path),
+            hint=_advise_on_missing_file(journal.identity, target.path),
         )
 
 
 def _restore(
     context: MigrationContext, writer: JournalWriter[FileRecord], journal: Journal[FileRecord], target: _FileToRestore
 ) -> Flow[None]:
-    raw = yield from _read_backup(writer.reader, writer.fingerprints, journal, target.number)
+    raw = yield from read_backup(writer.reader, writer.fingerprints, journal, target.number)
     _, draft = get_draft_pair(journal, target.number)
 
     def work() -> None:

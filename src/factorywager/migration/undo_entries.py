@@ -49,12 +49,14 @@ class DryRunState:
         undone: the identities of their migrations.
         files: contents by path; ``None`` for a file that would be removed.
         entries: values by entry; ``None`` for one that would be removed.
+        lost: by path, the settings that were deleted after the import, and would not come back.
     """
 
     def __init__(self) -> None:
         self.undone: set[str] = set()
         self.files: dict[str, bytes | None] = {}
         self.entries: dict[Ref, Secret | None] = {}
+        self.lost: dict[str, list[str]] = {}
 
     def add_verdicts(
         self, records: JournalReader[FileRecord], journal: Journal[FileRecord], verdicts: Sequence[EntryVerdict]

@@ -32,6 +32,8 @@ def undo_manifests(
     journal: Journal[FileRecord],
     journals: Sequence[Journal[FileRecord]],
     target: JournalWriter[FileRecord] | DryRunState,
+    *,
+    keep: bool = False,
 ) -> Flow[list[UndoneItem]]:
     """Undo each manifest that nobody has changed since, and that the rest of its import does not need.
 
@@ -39,18 +41,19 @@ def undo_manifests(
 
     Args:
         target: a `DryRunState` for a dry run.
+        keep: leave the manifests as they are.
     """
     services = {other.items[0].service for other in journals if other.identity != journal.identity}
     items: dict[str, UndoneItem] = {}
     for file in reversed((yield from file_records.read_side_files(records, journal))):
-        if file.private and journal.items[0].service in services:
+        if file.private and (keep or journal.items[0].service in services):
             continue
         heir = None if file.private else _find_successor(file, journal, journals)
         outcome: _Outcome = "kept"
-        if heir is None:
+        if heir is None and not keep:
             action = partial(_simulate_undo, file, target) if isinstance(target, DryRunState) else file.undo
             outcome = yield Work(action, context.operations.terms().deadline)
-        elif not isinstance(target, DryRunState):
+        elif heir is not None and not isinstance(target, DryRunState):
             yield from save_move(target, heir)  # its manifests are kept under their current paths from here on
             heir_files = yield from file_records.read_side_files(records, heir)
             yield from target.save_value(

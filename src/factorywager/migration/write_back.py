@@ -12,6 +12,7 @@ from zlib import crc32
 from ..errors import CorruptError, FactoryWagerError
 from ..formats import dotenv
 from ..model import Ref, Secret
+from ..model.ref import variable_to_entry_name
 from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example, parse_mode
 from ..project.dotenv.header import remove_header
@@ -19,6 +20,7 @@ from ..project.dotenv.lines import DotenvLine, get_shadowed_entry_name, index_li
 from ..project.dotenv.loaders import LOADERS, DotenvLoader
 from ..project.dotenv.values import has_1password_reference, list_used_variables, unquote_template
 from ..project.trust import Trust
+from ..system.files.private import check_can_make_directory
 from . import drafts
 from .checkout import Checkout, load_project
 from .importing.value_syntax import parse_written_value
@@ -26,9 +28,10 @@ from .merging_edits import DotenvStatement, has_placeholders, join_statements, s
 
 if TYPE_CHECKING:
     from ..project.project import Project
-    from ..system.files.exchange import FileDraft
+    from ..system.files.exchange import FileDraft, Permissions
 
 _BY_SYNTAX: Final = {each.syntax: each for each in LOADERS.values()}
+_PRIVATE_MODE: Final = 0o600
 
 
 class StoredEntry(NamedTuple):
@@ -65,6 +68,7 @@ class FileWithPlaceholders(NamedTuple):
     Attributes:
         loaders: their names, as the manifest has them; ``None`` if it does not list the file.
         project: the project of its folder, in the profile of its mode.
+        is_dotenv: if not, it has no statements.
     """
 
     path: str
@@ -73,6 +77,7 @@ class FileWithPlaceholders(NamedTuple):
     placeholders: Sequence[Placeholder]
     loaders: Sequence[str] | None
     project: Project | None = None
+    is_dotenv: bool = False
 
     def __repr__(self) -> str:
         return f"FileWithPlaceholders({self.path!r})"
@@ -85,6 +90,8 @@ class WriteBack(NamedTuple):
         written: the variables that get their values.
         problems: by variable, why the others do not.
         shell_unsafe: those of `written` whose quoting suits the project's loaders, but not a shell.
+        is_new: whether the file does not exist.
+        permissions: the widest that it may have.
     """
 
     file: FileWithPlaceholders
@@ -92,20 +99,33 @@ class WriteBack(NamedTuple):
     written: Sequence[str]
     problems: Mapping[str, str]
     shell_unsafe: Sequence[str] = ()
+    is_new: bool = False
+    permissions: Permissions | None = None
 
     def __repr__(self) -> str:
         return f"WriteBack({self.file.path!r})"
 
     def check_writable(self) -> None:
         """Raise the errors that `write` would raise, as far as they can be known."""
-        drafts.check_rewrite(self._draft(), self.after)
+        if self.is_new:
+            check_can_make_directory(os.path.dirname(self.file.path), self._draft().kind.errors, exists=True)
+        else:
+            drafts.check_rewrite(self._draft(), self.after)
 
     def write(self) -> None:
         """Change the file in one step, unless another program has changed it."""
         draft = self._draft()
-        draft.remove()  # of a killed process
-        draft.write(self.after)
-        draft.swap(self.file.raw)
+        if self.is_new:
+            mode = _PRIVATE_MODE if self.permissions is None else self.permissions.mode
+            draft.write(self.after, mode, max_permissions=self.permissions)
+            draft.move_into_place()
+        else:
+            draft.write(self.after, max_permissions=self.permissions)
+            draft.swap(self.file.raw)
+
+    def remove_draft(self) -> None:
+        """Remove the draft that a killed process may have left; call it before `write`."""
+        self._draft().remove()
 
     def _draft(self) -> FileDraft:
         return drafts.make_draft(self.file.path, "0-0", crc32(os.fsencode(os.path.basename(self.file.path))), "old")
@@ -130,10 +150,12 @@ def read_dotenvs(
     files = []
     for path in dict.fromkeys(map(os.path.realpath, named)) or paths:
         folder, name, loaders = paths[path]
-        raw = contents.get(path) or (drafts.read(path) if os.path.isfile(path) else None)
+        raw = contents.get(path)
+        if raw is None and os.path.isfile(path):
+            raw = drafts.read(path)
         if raw is not None:
             project = load_project(folder, [mode] if (mode := parse_mode(name)) else checkout.profiles)
-            file = FileWithPlaceholders(path, raw, split_statements(raw), (), loaders, project)
+            file = FileWithPlaceholders(path, raw, split_statements(raw), (), loaders, project, is_dotenv=True)
             files.append(file._replace(placeholders=_find_placeholders(file, folder)))
     return files
 
@@ -162,7 +184,7 @@ def find_outdated_lines(
         is_built = not (mark.is_template or lines.keys().isdisjoint(list_used_variables(statement.text)))
         if is_built or has_1password_reference(statement.text):  # only `op` knows this line's value
             return any(place.ref in changed for place in mark.entries)
-        return not _has_value(statement, delivered[mark.variable], loaders)
+        return not has_value(statement, delivered[mark.variable], loaders)
 
     return [
         mark._replace(statement_index=lines[name][0])
@@ -180,12 +202,7 @@ def plan_write_back(
     """Plan to replace a file's placeholders with their values; the header comment goes once none is left."""
     statements, written, problems, unsourceable = list(file.statements), [], {}, []
     for mark in file.placeholders:
-        value = delivered.get(mark.variable) if mark.is_declared else None
-        if value is None and mark.is_foreign:
-            value = describe_foreign_placeholder(mark)
-        if value is None:
-            missing = "not found in the store" if mark.entries else "the line does not match any known secret"
-            value = next((referred[place] for place in mark.entries if place in referred), missing)
+        value = find_value(mark, delivered, referred)
         if isinstance(value, str):
             problems[mark.variable] = value
         elif (text := _quote_value(value, loaders, is_template=mark.is_template)) is not None:
@@ -194,15 +211,93 @@ def plan_write_back(
             if not mark.is_template and not _suits_shell(text, value):
                 unsourceable.append(mark.variable)
         else:
-            titles = " and ".join(each.title for each in loaders)
-            problems[mark.variable] = f"the value cannot be quoted so that {titles} will read it exactly"
+            problems[mark.variable] = _describe_unquotable(loaders)
+    assigned = {each.line.name for each in file.statements if each.line and not each.line.refers_to_store}
+    statements = [  # the comment of a secret that the user has typed a value for stands for nothing
+        each for each in statements if not (each.line and each.line.form == "comment" and each.line.name in assigned)
+    ]
     after = join_statements(statements, file.raw)
     if not has_placeholders(statements):
         after = remove_header(after)
     return WriteBack(file, after, [*dict.fromkeys(written)], problems, unsourceable)
 
 
-def _has_value(statement: DotenvStatement, value: Secret | str, loaders: Sequence[DotenvLoader]) -> bool:
+def find_value(
+    mark: Placeholder, delivered: Mapping[str, Secret | str], referred: Mapping[StoredEntry, Secret]
+) -> Secret | str:
+    """The value that a placeholder stands for, or why it has none."""
+    if mark.is_declared and mark.variable in delivered:
+        return delivered[mark.variable]
+    if mark.is_foreign:
+        return describe_foreign_placeholder(mark)
+    missing = "not found in the store" if mark.entries else "the line does not match any known secret"
+    return next((referred[place] for place in mark.entries if place in referred), missing)
+
+
+def add_line(
+    write: WriteBack,
+    name: str,
+    value: Secret | str,
+    loaders: Sequence[DotenvLoader],
+    *,
+    is_template: bool,
+    may_replace: bool,
+) -> WriteBack:
+    """Extend a plan by a variable that has no placeholder. Its line comes before those that are built from it.
+
+    Args:
+        value: or why it cannot be written.
+        may_replace: whether to overwrite a line that has another value. An empty one is always overwritten.
+    """
+
+    def reject(problem: str) -> WriteBack:
+        return write._replace(problems={**write.problems, name: problem})
+
+    if isinstance(value, str):
+        return reject(value)
+    if b"\0" in write.after or b"ENC[AES256_GCM," in write.after:
+        return reject("the file is encrypted, or is not UTF-8")
+    statements = split_statements(write.after)
+    lines = {
+        each.line.name: (number, each.line) for number, each in enumerate(statements) if each.line and each.has_value
+    }
+    if name in lines and has_value(statements[lines[name][0]], value, loaders):
+        return write
+    text = _quote_value(value, loaders, is_template=is_template)
+    if text is None:
+        return reject(_describe_unquotable(loaders))
+    if name in lines:
+        number, line = lines[name]
+        if line.text.strip("'\"") and not may_replace:
+            return reject("its line has another value than the one that `fw run` delivers")
+        statements[number] = _assign_value(statements[number], text)
+    else:
+        users = [number for number, line in lines.values() if name in list_used_variables(line.text)]
+        newline = "\r\n" if b"\r\n" in write.after else "\n"
+        statements.insert(min(users, default=len(statements)), DotenvStatement(f"{name}={text}", newline, None))
+    shell_unsafe = [] if is_template or _suits_shell(text, value) else [name]
+    return write._replace(
+        after=join_statements(statements, write.after),
+        written=[*write.written, name],
+        shell_unsafe=[*write.shell_unsafe, *shell_unsafe],
+    )
+
+
+def list_written_values(raw: bytes) -> set[str]:
+    """The values of a dotenv file's lines, both as python-dotenv reads them and with their variables unexpanded."""
+    lines = index_lines(raw.decode("utf-8-sig", "surrogateescape")).values()
+    values = {unquote_template(line.text) for line in lines if line.form == "value"}
+    with suppress(FactoryWagerError):
+        values.update(dotenv.read_values(raw, "", {}).values())
+    return {value for value in values if value is not None}
+
+
+def _describe_unquotable(loaders: Sequence[DotenvLoader]) -> str:
+    titles = " and ".join(each.title for each in loaders)
+    return f"the value cannot be quoted so that {titles} will read it exactly"
+
+
+def has_value(statement: DotenvStatement, value: Secret | str, loaders: Sequence[DotenvLoader]) -> bool:
     """Whether a restored line has this value, or refers to a value that is kept elsewhere."""
     assert statement.line is not None  # it has a value
     name, written = statement.line.name, statement.line.text
@@ -273,10 +368,13 @@ def list_referenced_entries(reference: str) -> list[StoredEntry]:
 
 def _list_declared(line: DotenvLine, project: Project | None) -> list[StoredEntry]:
     declaration = None if project is None else project.manifest.declarations.get(line.name)
-    if project is None or declaration is None:
+    if project is None:
         return []
-    entry = get_shadowed_entry_name(declaration.entry) if line.is_shadowed else declaration.entry
-    return [StoredEntry(None, Ref(service, entry)) for service in project.manifest.services_of(line.name)]
+    entry = variable_to_entry_name(line.name) if declaration is None else declaration.entry
+    if line.is_shadowed:
+        entry = get_shadowed_entry_name(entry)
+    services = project.manifest.services if declaration is None else project.manifest.services_of(line.name)
+    return [StoredEntry(None, Ref(service, entry)) for service in services]
 
 
 def _quote_value(value: Secret, loaders: Sequence[DotenvLoader], *, is_template: bool) -> str | None:

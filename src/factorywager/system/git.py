@@ -65,6 +65,29 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     return None if finished.status else finished.output
 
 
+def is_tracked(path: str, deadline: Deadline) -> Flow[bool]:
+    """Whether git tracks a file, even if it is not there."""
+    return (yield from _ask_about_file(path, deadline, "--literal-pathspecs", "ls-files", "--error-unmatch")) == 0
+
+
+def is_committable(path: str, deadline: Deadline) -> Flow[bool]:
+    """Whether ``git add --all`` would add a file: it is in a repository that tracks it or does not ignore it."""
+    return (yield from _ask_about_file(path, deadline, "check-ignore", "--quiet")) == 1
+
+
+def _ask_about_file(path: str, deadline: Deadline, *arguments: str) -> Flow[int | None]:
+    """The exit status of a command on one file; ``None`` without git."""
+    from ..errors import PlatformError
+    from .processes import RunProcess
+
+    directory, name = os.path.split(os.path.realpath(path))
+    try:
+        finished = yield RunProcess(git_command(*arguments, "--", name)._replace(directory=directory), deadline)
+    except PlatformError:
+        return None
+    return int(finished.status)
+
+
 def reject_tracked(path: str) -> None:
     """Reject a path for secret values if git tracks it.
 

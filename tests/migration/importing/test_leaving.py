@@ -124,10 +124,12 @@ def test_a_1password_line_gets_a_value_that_was_changed(user, options):
     assert read(user, ".env") == (text.replace("op://dev/shop/token", OTHER) if options else text)
 
 
-def test_old_values_of_several_imports_are_named_once(user):
+def test_an_invalid_manifest_does_not_bring_old_values_back(user):
     _import(user, {**PYTHON, ".env": ENV}, "import --except DB_PASSWORD")
     user.do("import")
     for name in ("API_TOKEN", "DB_PASSWORD"):
         user.do(f"set {name}", OTHER)
     write(user, {"factorywager.toml": "[[["})  # so nothing tells which values `run` delivers
-    assert _undo(user).count("the OLD value") == 1
+    done = user.fw("import --undo --all")
+    assert (done.status, "factorywager.toml cannot be loaded" in done.err) == (0, True)
+    assert read(user, ".env") == f"API_TOKEN={OTHER}\nDB_PASSWORD={OTHER}\nPORT=3000\n"

@@ -61,10 +61,10 @@ def test_undo_all_fails_for_a_value_that_it_cannot_read(clone: CommandLine) -> N
     assert (done.status, b"Could not write API_TOKEN" in done.out, read(clone, ".env")) == (20, True, before)
 
 
-def test_undo_all_names_a_team_s_secret_that_has_no_line(clone: CommandLine) -> None:
+def test_undo_all_writes_a_team_s_secret_that_has_no_line(clone: CommandLine) -> None:
     _succeed(clone, "set", "NEW_TOKEN", "--store", "team", stdin=OTHER)
-    said = _succeed(clone, "import", "--undo", "--all")
-    assert "To read: fw get new-token --service local.shop --store team" in said
+    _succeed(clone, "import", "--undo", "--all")
+    assert read(clone, ".env") == f"{ENV}NEW_TOKEN={OTHER}\n"
 
 
 @pytest.mark.parametrize("every", [True, False])

@@ -306,6 +306,7 @@ def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
 
 def test_delete_suggests_the_command_that_restores_an_imported_file(tmp_path: Path) -> None:
     _import_twice(folder := tmp_path / "shop")
-    assert "undo the project's imports with `fw import --undo --all`" in _fw(folder, "delete", "API_TOKEN")
-    _fw(folder, "import", "--undo", "--all")
+    assert "undo its import with `fw import --undo`" in _fw(folder, "delete", "API_TOKEN")
+    for _ in range(2):
+        _fw(folder, "import", "--undo")
     assert (folder / ".env").read_text() == _ENV + _LATER

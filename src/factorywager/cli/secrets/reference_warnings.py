@@ -64,7 +64,7 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
                 session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
             continue
         if _is_imported(session, file):
-            advice = f"to restore the file, undo the project's imports with `fw import --undo --all{store}`"
+            advice = f"to restore the file, undo its import with `fw import --undo{store}`"
         else:
             advice = (
                 f"to restore the file, undo the whole migration with `fw secret migrate --undo --run {run[-8:]}{store}`"

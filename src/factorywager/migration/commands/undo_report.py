@@ -35,20 +35,27 @@ class UndoReport:
         undone: the migrations that are undone so far, with their files and entries.
         writes: the files into which stored values were written so far.
         manifests: the folders that had a manifest before.
+        commented: by file, the variables whose values come back as comments.
+        outdated: the variables whose lines get an older value than `run` delivers.
+        lost: by path, the settings that were deleted after the import, and do not come back.
     """
 
-    def __init__(self, session: Session, chosen: Sequence[Journal[FileRecord]], *, dry_run: bool) -> None:
+    def __init__(
+        self, session: Session, chosen: Sequence[Journal[FileRecord]], *, dry_run: bool, is_all: bool = False
+    ) -> None:
         self.undone: list[tuple[Journal[FileRecord], Sequence[UndoneItem]]] = []
         self.writes: list[WriteBack] = []
         self.manifests: Sequence[str] = ()
+        self.commented: dict[str, list[str]] = {}
+        self.outdated: Sequence[str] = ()
+        self.lost: Mapping[str, Sequence[str]] = {}
         self._session = session
+        self._is_all = is_all
         self._service = chosen[0].items[0].service if chosen else None
         self._dry_run = dry_run
         self._remaining: list[RemainingSecret] = []
         self._dangling: dict[str, list[str]] = {}  # by file, the variables whose entries are removed
         self._absent: dict[str, list[str]] = {}  # by file, the variables whose entries were gone already
-        self._outdated: list[str] = []  # the variables whose lines get an older value than `run` delivers
-        self._commented: dict[str, list[str]] = {}  # by file, the variables whose values come back as comments
         self._stores: dict[Ref, str] = {}
         self._earlier = 0
 
@@ -72,15 +79,7 @@ class UndoReport:
         for file in (each for each in files if each.statements):
             names = list_commented(file.raw, restored[file.path] or b"")
             if names := [name for name in names if (file.path, name) in imported]:
-                self._commented[os.path.relpath(file.path)] = names
-
-    def add_outdated(self, writes: Sequence[WriteBack]) -> None:
-        """Note the restored lines that ``--all`` would change with these writes."""
-        for write in writes:
-            restored = [mark for mark in write.file.placeholders if mark.is_declared and mark.variable in write.written]
-            self._outdated += [
-                mark.variable for mark in restored if write.file.statements[mark.statement_index].has_value
-            ]
+                self.commented[os.path.relpath(file.path)] = names
 
     def add_remaining(
         self,
@@ -110,6 +109,12 @@ class UndoReport:
                     self._remaining.append(
                         {"file": path, "name": name, "service": service, "problem": problems.get(name)}
                     )
+            marked = {mark.variable for mark in file.placeholders}
+            self._remaining += [
+                {"file": path, "name": name, "service": self._service, "problem": problem}
+                for name, problem in problems.items()
+                if name not in marked
+            ]
 
     def add_store_only_entries(self, refs: Sequence[Ref], store: str | None = None) -> None:
         """Note the entries for which no file has a line, and their store if it is not the one in use."""
@@ -122,7 +127,7 @@ class UndoReport:
         Args:
             failure: the error that stopped it halfway.
         """
-        lines = [*self._describe_done(), *self._describe_kept()]
+        lines = [*self._describe_done(), *self._describe_lost(), *self._describe_kept()]
         lines += self._describe_remaining() if failure is None else ["Stopped early. Run the same command to continue."]
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
@@ -135,7 +140,11 @@ class UndoReport:
         written = [os.path.relpath(write.file.path) for write in self.writes]
         parts = [cast("RevertedPart", item._asdict()) for _, items in self.undone for item in items]
         parts += [
-            {"what": "file", "name": path, "outcome": "restored", "reason": None, "needed_by": None} for path in written
+            {"what": "file", "name": path, "outcome": "restored", "reason": None, "needed_by": None}
+            for path in written
+            if not any(
+                os.path.realpath(part["name"]) == os.path.realpath(path) for part in parts if part["what"] == "file"
+            )
         ]
         given = [file.given for journal, _ in self.undone for file in journal.items]
         return {
@@ -196,11 +205,16 @@ class UndoReport:
                 f"Do not load {os.path.relpath(write.file.path)} with `source`: a shell would misread "
                 f"{_join(write.shell_unsafe)}, and no quoting suits both it and your dotenv loader."
             )
-        for file, names in self._commented.items():
+        for file, names in self.commented.items():
             yield (
                 f"You have replaced or commented out {_join(names)} in {file}, so the imported value "
                 f"{self._choose_tense('is now', 'would be')} a comment there. Delete it if you no longer need it."
             )
+
+    def _describe_lost(self) -> Iterator[str]:
+        for path, names in self.lost.items():
+            if names:
+                yield (f"Settings that are gone from {os.path.relpath(path)} since the import: {_join(names)}.")
 
     def _describe_kept(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
@@ -212,22 +226,29 @@ class UndoReport:
                 f"{kept} {_join(needed)}: the rest of the import still needs it. To undo that too, run the command "
                 f"in its folder."
             )
-        reported = {name for name, _ in files}
+        reported = {name for name, item in files if item.outcome != "kept" or item.reason is not None}
         left = [os.path.relpath(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]
         left = [path for path in left if path not in reported and os.path.exists(path)]
-        if left and any(write.written for write in self.writes):
+        if left and self._is_all:
             yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
+        if not self._is_all:
+            yield from self._describe_old_values()
+        if needed := [name for name, item in entries if item.reason == "needed"]:
+            users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
+            yield f"{kept} {_join(needed)} in the store: still needed by {_join(users)}."
+        if before := [name for name, item in entries if item.outcome == "untouched" and self._was_stored(item)]:
+            yield f"{kept} {_join(before)} in the store: already stored before the import."
+
+    def _describe_old_values(self) -> Iterator[str]:
         changed = self.list_changed()
-        if outdated := [name for name in self._outdated if name not in changed.values()]:
+        if outdated := [name for name in self.outdated if name not in changed.values()]:
             yield (
                 f"{_join(outdated)} changed after the import: the file "
                 f"{self._choose_tense('got', 'would get')} the OLD "
                 "value. The new value is still in the team file or the manifest's other source."
             )
-        marks = (mark for write in self.writes for mark in write.file.placeholders if mark.variable in write.written)
-        updated = {place.ref for mark in marks for place in mark.entries}
         by_service: dict[str, list[Ref]] = {}
-        for ref in (each for each in changed if each not in updated):
+        for ref in changed:
             by_service.setdefault(ref.service, []).append(ref)
         for service, refs in by_service.items():
             yield (
@@ -235,11 +256,6 @@ class UndoReport:
                 f"{self._choose_tense('got', 'would get')} the OLD value. The new value is still in the store: "
                 f"{self._format_get_command([ref.name for ref in refs], service)}"
             )
-        if needed := [name for name, item in entries if item.reason == "needed"]:
-            users = [item.needed_by for _, item in entries if item.needed_by] or ["another file or checkout"]
-            yield f"{kept} {_join(needed)} in the store: still needed by {_join(users)}."
-        if before := [name for name, item in entries if item.outcome == "untouched" and self._was_stored(item)]:
-            yield f"{kept} {_join(before)} in the store: already stored before the import."
 
     def _was_stored(self, item: UndoneItem) -> bool:
         return item.reason is None and item.name in self._stored_before

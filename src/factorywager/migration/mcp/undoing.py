@@ -17,7 +17,7 @@ from .. import drafts
 from ..write_back import FileWithPlaceholders, Placeholder, StoredEntry, WriteBack, describe_foreign_placeholder
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .names import choose_mcp_service
-from .wrapping import WrappedReference, get_value, list_references, read_wrapper, replace_suffix, restore_values
+from .wrapping import WrappedReference, get_value, list_references, read_wrapper, restore_values
 
 if TYPE_CHECKING:
     from ...formats.document import KeyPath
@@ -38,8 +38,7 @@ def revert_import(file: FileRecord, before: bytes, after: bytes, now: bytes) -> 
     if values.keys() - {each.text for each in list_references(current)}:
         raise ConflictError(
             f"{file.title} no longer refers to every imported secret; nothing was undone",
-            hint="run `fw secret migrate --forget FILE`, then `fw import --undo --all FILE` to write back the "
-            "remaining ones",
+            hint="run `fw import --undo --all FILE` to write back the remaining ones",
         )
     return restore_values(current, values).encode(now)
 
@@ -78,16 +77,9 @@ def read_mcp_files(
     return files
 
 
-def plan_mcp_write_back(
-    file: FileWithPlaceholders, before: FileWithPlaceholders | None, stored: Mapping[StoredEntry, Secret]
-) -> WriteBack:
-    """A file from `read_mcp_files`, with the stored values in place of its references.
-
-    Args:
-        before: the same file before undoing, with the marks whose restored values are to be replaced too.
-    """
+def plan_mcp_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEntry, Secret]) -> WriteBack:
+    """A file from `read_mcp_files`, with the stored values in place of its references."""
     config, values, problems = parse_config(file.raw, file.path), {}, {}
-    file = file._replace(placeholders=[*file.placeholders, *(() if before is None else before.placeholders)])
     for mark in file.placeholders:
         place = mark.entries[0]
         if mark.is_foreign:
@@ -99,10 +91,6 @@ def plan_mcp_write_back(
             problems[mark.variable] = "not found in the store"
         except (UnicodeDecodeError, FactoryWagerError):
             problems[mark.variable] = "the value is not text"
-    if before is not None and before.placeholders:
-        for each, path, old in _find_originals(parse_config(before.raw, file.path), config):
-            if old != each.text and (place := _locate_entry(each)) in values:
-                config = replace_suffix(config, path, old, values[place])
     texts = {each.text: values[place] for each in list_references(config) if (place := _locate_entry(each)) in values}
     written = dict.fromkeys(mark.variable for mark in file.placeholders if mark.variable not in problems)
     return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)

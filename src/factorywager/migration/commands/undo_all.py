@@ -1,0 +1,184 @@
+"""`import --undo --all`: write what `run` delivers into the project's files, then remove what the imports have made."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ...cli.terminal import progress as line
+from ...errors import FactoryWagerError
+from ...flow import Deadline
+from ...model import Ref
+from ...project.location import MANIFEST_NAME
+from ...project.manifest.compiled import DEFAULT_PROFILE
+from ...system.git import is_committable, is_tracked
+from ..checkout import Checkout, find_checkout
+from ..leaving.planning import LeavingPlanner
+from ..undo_entries import DryRunState, UndoneItem
+from ..undo_files import find_remote_only_entries, read_files
+from .undo_report import UndoReport
+
+if TYPE_CHECKING:
+    from ...cli.results import Result
+    from ...cli.session import Session
+    from ...project.migrated.file_records import FileRecord
+    from ...records.journal import Journal
+    from ..leaving.cleanup import Cleanup
+    from ..placeholder_values import PlaceholderValues
+    from ..write_back import WriteBack
+    from .documents import UndoneImport
+    from .undo_scope import UndoOptions, UndoScope
+
+
+def undo_all(
+    session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, values: PlaceholderValues
+) -> Result[UndoneImport] | None:
+    """Return ``None`` if the project has no import and nothing to write."""
+    report = UndoReport(session, scope.chosen, dry_run=options.dry_run, is_all=True)
+    try:
+        scope = _undo_interrupted(session, options, scope, dry_run_state, report)
+        imports = [
+            each for journal in scope.chosen for each in session.run(scope.migrations.read_imported_files(journal))
+        ]
+        planner = LeavingPlanner(
+            session.operations, scope.checkout, imports, values, service=options.service, force=options.force
+        )
+        session.run(planner.plan(options.files, dry_run_state.files))
+        for write in () if options.dry_run else planner.writes:
+            write.remove_draft()
+        writes = [write for write in planner.writes if write.after != write.file.raw]
+        has_problems = any(write.problems for write in planner.writes)
+        if not (report.undone or scope.chosen or writes or has_problems):
+            return None
+        for write in writes:
+            write.check_writable()
+        others = [] if options.files else _list_entries(session, scope.checkout)
+        only_copies = session.run(planner.list_only_copies(ref for ref in others if ref not in dry_run_state.entries))
+        cleanup = session.run(
+            scope.migrations.plan_cleanup(scope.selector, scope.chosen, set(only_copies), needs_manifests=has_problems)
+        )
+        _add_remaining(session, scope, planner, only_copies, cleanup, values, report)
+        _warn_of_risks(session, scope.checkout, writes)
+        _carry_out(session, scope, writes, cleanup, report, dry_run=options.dry_run)
+    except BaseException as error:  # Ctrl-C too: the report must say what was changed
+        if options.dry_run or not (report.undone or report.writes):
+            raise
+        return report.result(error)
+    return report.result()
+
+
+def _undo_interrupted(
+    session: Session, options: UndoOptions, scope: UndoScope, dry_run_state: DryRunState, report: UndoReport
+) -> UndoScope:
+    """Undo the imports that never finished, since `run` may deliver the wrong value until then; return the others."""
+    interrupted = [journal for journal in scope.chosen if journal.is_unfinished]
+    if not interrupted:
+        return scope
+    migrations = scope.migrations
+    for journal in interrupted:
+        if options.dry_run:
+            undo = migrations.dry_run_undo(scope.select(journal), force=options.force, state=dry_run_state)
+        else:
+            undo = migrations.undo(scope.select(journal), force=options.force)
+        report.add_undone(*session.run(undo))
+    journals = {journal.identity: journal for journal in scope.selector.select(session.run(migrations.list_journals()))}
+    return scope._replace(
+        checkout=find_checkout(scope.checkout.folder),
+        own_journals=scope.list_others(),
+        chosen=[journals[journal.identity] for journal in scope.chosen if not journal.is_unfinished],
+    )
+
+
+def _carry_out(
+    session: Session,
+    scope: UndoScope,
+    writes: Sequence[WriteBack],
+    cleanup: Cleanup,
+    report: UndoReport,
+    *,
+    dry_run: bool,
+) -> None:
+    """Write all files before anything is removed, so that the command can be repeated if it is killed."""
+    for write in writes:
+        if not dry_run:
+            write.write()
+        report.writes.append(write)
+    with line.make_step_progress(session.output) as progress:
+        for journal in scope.chosen:
+            if not dry_run:
+                session.run(scope.migrations.clean_up(scope.select(journal), cleanup, progress))
+            report.add_undone(journal, [*_list_restored(journal, writes), *cleanup.items[journal.identity]])
+
+
+def _list_restored(journal: Journal[FileRecord], writes: Sequence[WriteBack]) -> list[UndoneItem]:
+    written = {write.file.path for write in writes}
+    paths = [os.path.realpath(file.path) for file in journal.items if file.path is not None]
+    return [UndoneItem("file", os.path.relpath(path), "restored") for path in paths if path in written]
+
+
+def _list_entries(session: Session, checkout: Checkout) -> list[Ref]:
+    """The entries of the project and its apps, in every profile."""
+    services = {
+        project.manifest.services[0] + ("" if profile == DEFAULT_PROFILE else f"/{profile}")
+        for project in filter(None, map(checkout.projects.get, checkout.own_folders))
+        for profile in project.profiles
+    }
+    entries = []
+    for service in sorted(services - {session.settings.service}):  # all projects share that one
+        try:
+            entries += [Ref(service, info.name) for info in session.run(session.operations.list(service))]
+        except FactoryWagerError:  # a store that cannot list must not prevent the undoing
+            session.output.warning(f"could not check {service} for secrets that are only in the store")
+    return entries
+
+
+def _add_remaining(
+    session: Session,
+    scope: UndoScope,
+    planner: LeavingPlanner,
+    only_copies: Sequence[Ref],
+    cleanup: Cleanup,
+    values: PlaceholderValues,
+    report: UndoReport,
+) -> None:
+    """Report each secret that will not be in a file, once."""
+    checkout = scope.checkout
+    planned = {write.file.path: write.after for write in planner.writes}
+    others = [file for file in read_files(checkout, (), {}, scope.list_paths()) if file.path not in planned]
+    report.add_remaining(others, planner.writes, cleanup.removed, values.absent, scope.list_others())
+    files = [*others, *(write.file for write in planner.writes)]
+    named = {place.ref for file in files for mark in file.placeholders for place in mark.entries[:1]}
+    report.add_store_only_entries([ref for ref in only_copies if ref not in named and ref not in planner.failed])
+    contents = [planned.get(file.path, file.raw) for file in files if file.is_dotenv]
+    for store, refs in session.run(
+        find_remote_only_entries(session.operations, session.store, checkout, contents)
+    ).items():
+        report.add_store_only_entries([ref for ref in refs if ref not in planner.failed], store)
+    report.lost = planner.lost
+    report.commented = planner.commented
+    if cleanup.keeps_manifests:
+        report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
+
+
+def _warn_of_risks(session: Session, checkout: Checkout, writes: Sequence[WriteBack]) -> None:
+    for folder in checkout.own_folders:
+        path = os.path.join(folder, MANIFEST_NAME)
+        if checkout.projects.get(folder) is None and os.path.exists(path):
+            session.output.warning(
+                f"{os.path.relpath(path)} cannot be loaded, so only the secrets that have a line are written; run "
+                "`fw check` to see why"
+            )
+    for write in writes:
+        path = write.file.path
+        deadline = Deadline(session.operations.timeout)
+        if not session.run(is_committable(path, deadline)):
+            continue
+        if session.run(is_tracked(path, deadline)):
+            session.output.warning(
+                f"git tracks {os.path.relpath(path)}, which gets plaintext secrets; do not commit it"
+            )
+        else:
+            session.output.warning(
+                f"git does not ignore {os.path.relpath(path)}, which gets plaintext secrets; add it to .gitignore"
+            )

@@ -1,0 +1,137 @@
+"""Give lines the text that they had before the import, if their values are still the same."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple
+
+from ...errors import FactoryWagerError
+from ...model import Ref, Secret
+from ...project.dotenv.lines import index_lines
+from ...project.migrated import file_records
+from ...project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
+from ..mcp.undoing import revert_import
+from ..merging import merge_original_lines, recompute_rewrite
+from ..merging_edits import revert_edit, split_statements
+from ..undo import read_backup
+from ..write_back import has_value
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...project.dotenv.loaders import DotenvLoader
+    from ...records.fingerprints import Fingerprints
+    from ...records.journal import Journal
+    from ...records.reader import JournalReader
+
+
+class ImportedFile(NamedTuple):
+    """What one import has recorded about one file.
+
+    Attributes:
+        run: the identity of its journal.
+        path: free of symbolic links.
+        original: the bytes before the import; ``None`` if it did not change them.
+        edited: the bytes after it; only `import` records them, and `migrate` does not.
+        declared: as `MigrationPlan.declared`.
+    """
+
+    run: str
+    path: str
+    record: FileRecord
+    fingerprints: Fingerprints
+    original: bytes | None
+    edited: bytes | None
+    declared: frozenset[str]
+
+    def __repr__(self) -> str:
+        return f"ImportedFile({self.path!r})"
+
+    @property
+    def entries(self) -> dict[Ref, EntryRecord]:
+        return {Ref(self.record.service, entry.name): entry for entry in self.record.entries}
+
+    @property
+    def is_dotenv(self) -> bool:
+        return self.record.format == "dotenv"
+
+    def has_imported(self, entry: EntryRecord, value: Secret | str | None) -> bool:
+        """Whether this is the value that the import took from the file."""
+        return isinstance(value, Secret) and self.fingerprints.matches_value(entry.hash, value)
+
+    def is_unedited(self, raw: bytes) -> bool:
+        """Whether these are the bytes that the import left."""
+        return self.fingerprints.matches(self.record.after or self.record.before, "file", raw)
+
+    def rebuild_edited(self) -> bytes | None:
+        """The bytes that the import left; ``None`` if it did not change the file, or they cannot be known."""
+        if self.edited is not None or self.original is None:
+            return self.edited
+        rewrite = recompute_rewrite(self.fingerprints, self.record, self.original, self.declared)
+        return None if rewrite is None else rewrite.after
+
+
+def read_imported_files(
+    records: JournalReader[FileRecord], fingerprints: Fingerprints, journal: Journal[FileRecord]
+) -> Flow[list[ImportedFile]]:
+    """Read the files of a journal; it prompts if the import has moved a protected value."""
+    yield from records.unlock(journal)
+    declared = yield from file_records.read_declared(records, journal)
+    files = []
+    for number, record in enumerate(journal.items):
+        if record.path is None:
+            continue
+        original = None
+        if record.after is not None:
+            original = yield from read_backup(records, fingerprints, journal, number)
+        edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(number))
+        path = os.path.realpath(record.path)
+        files.append(ImportedFile(journal.identity, path, record, fingerprints, original, edited, declared))
+    return files
+
+
+def restore_dotenv_lines(
+    imported: ImportedFile, raw: bytes, values: Mapping[str, Secret | str], loaders: Sequence[DotenvLoader]
+) -> bytes:
+    """Return a dotenv file with the original lines of those variables that still have the imported value.
+
+    Args:
+        values: by variable, the present value of each line that stands for a stored one.
+    """
+    if imported.original is None:
+        return raw
+    entries = imported.record.entries
+    names = {entry.key for entry in entries if imported.has_imported(entry, values.get(entry.key))}
+    changed = {entry.key for entry in entries}
+    if imported.edited is not None:
+        edited_lines = index_lines(imported.edited.decode("utf-8-sig", "surrogateescape"))
+        statements = {each.line.name: each for each in split_statements(imported.original) if each.line is not None}
+        for name, statement in statements.items():
+            assert statement.line is not None
+            if name in changed or name not in edited_lines or edited_lines[name].text == statement.line.text:
+                continue
+            changed.add(name)  # it has no entry of its own: the team has the value, or its comment became a reference
+            if name in values and (not statement.has_value or has_value(statement, values[name], loaders)):
+                names.add(name)
+    if names == changed and imported.is_unedited(raw):
+        return imported.original
+    if imported.edited is None:
+        return raw
+    return revert_edit(imported.original, imported.edited, raw, only=names)
+
+
+def restore_config(imported: ImportedFile, raw: bytes, stored: Mapping[Ref, Secret]) -> bytes:
+    """Return a file of another format as it was, if all of its entries still have the imported values."""
+    original = imported.original
+    is_current = all(imported.has_imported(entry, stored.get(ref)) for ref, entry in imported.entries.items())
+    if original is None or not is_current:
+        return raw
+    if imported.is_unedited(raw):
+        return original
+    if imported.edited is not None:
+        with suppress(FactoryWagerError):  # the references that are left get their values all the same
+            return revert_import(imported.record, original, imported.edited, raw)
+    elif imported.record.treatment is FileTreatment.BLANK:
+        return merge_original_lines(imported.fingerprints, imported.record, original, raw, imported.declared) or raw
+    return raw

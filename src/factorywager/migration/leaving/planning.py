@@ -1,0 +1,328 @@
+"""`LeavingPlanner`: the new content of a project's files, and the stored values that will be in none of them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from ...model import Ref, Secret
+from ...project.dotenv.lines import list_disabled
+from ...project.migrated.file_records import FileTreatment
+from .. import drafts
+from ..config_write_back import plan_config_write_back
+from ..mcp.configs import is_mcp_file
+from ..mcp.undoing import plan_mcp_write_back
+from ..merging_edits import add_as_comments, is_overwritten, list_lost_settings
+from ..undo import build_missing_error, list_removed_entries
+from ..undo_files import LoaderFinder, filter_by_service, read_files
+from ..write_back import (
+    FileWithPlaceholders,
+    Placeholder,
+    StoredEntry,
+    WriteBack,
+    add_line,
+    find_value,
+    list_written_values,
+    plan_write_back,
+)
+from .additions import Addition, AdditionFinder
+from .originals import ImportedFile, restore_config, restore_dotenv_lines
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...operations import Operations
+    from ...project.project import Project
+    from ..checkout import Checkout
+    from ..placeholder_values import PlaceholderValues
+
+_NO_REFERENCE: Final = "the file has no reference in its place, and was edited or has a secret that has changed"
+
+
+class LeavingPlanner:
+    """Plans the files. It changes nothing.
+
+    Args:
+        imports: the recorded files, those of the latest import first.
+        service: the only one whose secrets are written, if the user has named one.
+        force: discard the edits that were made to the recorded files.
+
+    Attributes:
+        writes: one for each file, even if it stays as it is. A file comes before those that it inherits from.
+        lost: by path, the settings that a file had at the import, and has no more.
+        commented: by relative path, the variables that are switched off, and get their values back as comments.
+        failed: the entries of the variables that have no line, and cannot get one.
+    """
+
+    def __init__(
+        self,
+        operations: Operations,
+        checkout: Checkout,
+        imports: Sequence[ImportedFile],
+        values: PlaceholderValues,
+        *,
+        service: str | None,
+        force: bool,
+    ) -> None:
+        self.writes: list[WriteBack] = []
+        self.lost: dict[str, list[str]] = {}
+        self.commented: dict[str, list[str]] = {}
+        self.failed: set[Ref] = set()
+        self._operations = operations
+        self._checkout = checkout
+        self._imports = imports
+        self._values = values
+        self._service = service
+        self._force = force
+        self._loaders = LoaderFinder()
+        self._stored: Mapping[Ref, Secret] = {}
+        self._line_values: dict[str, dict[str, Secret | str]] = {}  # of the placeholders, by path and variable
+        self._filled: set[tuple[str, str]] = set()  # the paths and variables of those that get their values
+        self._filled_entries: set[Ref] = set()
+        self._added: set[Secret | str] = set()
+        self._on_disk: dict[str, bytes] = {}
+        self._writes: dict[str, WriteBack] = {}
+
+    def plan(self, named: Sequence[str], contents: Mapping[str, bytes | None]) -> Flow[None]:
+        """Fill the attributes.
+
+        Args:
+            named: the only files to write, besides the recorded ones; empty for all.
+            contents: by path, the bytes to assume instead of a file's own.
+
+        Raises:
+            ConflictError: a recorded file is gone, and its secrets are still stored.
+        """
+        self._stored = yield from self._values.read_entries(ref for each in self._imports for ref in each.entries)
+        rebuilt = self._rebuild_files()
+        files = self._read_files(named, {**contents, **rebuilt})
+        self._on_disk = {path: file.raw for path, file in files.items()}
+        self._on_disk |= {path: drafts.read(path) or b"" for path in rebuilt}
+        yield from self._values.resolve(files.values())
+        yield from self._values.follow_references(files.values())
+        restored = {path: self._restore(file) for path, file in files.items()}
+        remaining = self._read_files(list(restored), restored) if restored else {}
+        self._writes = {path: self._fill(file, remaining[path]) for path, file in files.items()}
+        for addition in (yield from self._find_additions(list(files.values()))):
+            if not named or addition.path in files:
+                self._add(addition)
+        self.writes = sorted(map(self._apply_to_disk, self._writes.values()), key=_rank_by_inheritance, reverse=True)
+
+    def list_only_copies(self, others: Iterable[Ref]) -> Flow[list[Ref]]:
+        """Return the entries of the imports, and those of these others, whose values will be in no file."""
+        recorded = {ref for imported in self._imports for ref in imported.entries}
+        in_doubt = [ref for ref in others if ref not in self._filled_entries and ref not in recorded]
+        for imported in self._imports:
+            settled = self._list_settled(imported)
+            in_doubt += [ref for ref in imported.entries if ref not in settled]
+        stored = yield from self._values.read_entries(in_doubt)
+        texts = {text for write in self.writes if write.file.is_dotenv for text in list_written_values(write.after)}
+        in_files = {
+            ref for ref, value in stored.items() if value in self._added or os.fsdecode(bytes(value.bytes)) in texts
+        }
+        return [
+            ref
+            for ref in dict.fromkeys(in_doubt)
+            if ref not in in_files and StoredEntry(None, ref) not in self._values.absent
+        ]
+
+    def _rebuild_files(self) -> dict[str, bytes]:
+        """With ``force``, the recorded files as their latest imports left them."""
+        contents = {}
+        for imported in reversed(self._imports):
+            is_gone = imported.original is not None and not os.path.exists(imported.path)
+            if self._force and os.path.isdir(os.path.dirname(imported.path)):
+                if (edited := imported.rebuild_edited()) is not None:
+                    contents[imported.path] = edited
+            elif is_gone and not self._stored.keys().isdisjoint(imported.entries):
+                raise build_missing_error(imported.record, imported.run)
+        return contents
+
+    def _read_files(
+        self, named: Sequence[str], contents: Mapping[str, bytes | None]
+    ) -> dict[str, FileWithPlaceholders]:
+        recorded = [each.path for each in self._imports if each.path in contents or os.path.isfile(each.path)]
+        found = [] if named else read_files(self._checkout, (), contents)
+        if named or recorded:
+            found += read_files(self._checkout, [*named, *recorded], contents)
+        files = {file.path: file for file in found}
+        for imported in self._imports:  # no parser accepts it: it is encrypted, or damaged
+            file = files.get(imported.path)
+            if imported.path in recorded and not imported.is_dotenv and (file is None or file.is_dotenv):
+                raw = contents.get(imported.path) or drafts.read(imported.path) or b""
+                files[imported.path] = FileWithPlaceholders(imported.path, raw, (), (), None)
+        return {path: self._add_recorded_marks(filter_by_service(file, self._service)) for path, file in files.items()}
+
+    def _list_imports(self, path: str) -> list[ImportedFile]:
+        return [imported for imported in self._imports if imported.path == path]
+
+    def _add_recorded_marks(self, file: FileWithPlaceholders) -> FileWithPlaceholders:
+        """Add what only a record can tell: the entry of a blanked line, or of a reference whose manifest is gone."""
+        marks = {mark.statement_index: mark for mark in file.placeholders}
+        imports = self._list_imports(file.path)
+        recorded = {
+            entry.key: (ref, imported.record.treatment)
+            for imported in reversed(imports)
+            for ref, entry in imported.entries.items()
+        }
+        own_entries = {ref for imported in imports for ref in imported.entries}
+        for number, statement in enumerate(file.statements):
+            if statement.line is None or statement.line.name not in recorded:
+                continue
+            ref, treatment = recorded[statement.line.name]
+            is_blanked = treatment is FileTreatment.BLANK and not statement.line.text.strip("'\"")
+            if is_blanked or (number in marks and not marks[number].entries):
+                marks[number] = Placeholder(number, statement.line.name, [StoredEntry(None, ref)])
+        placeholders = [
+            mark._replace(is_foreign=False) if mark.entries and mark.entries[0].ref in own_entries else mark
+            for mark in (marks.values() if file.is_dotenv else file.placeholders)
+        ]
+        return file._replace(placeholders=placeholders)
+
+    def _restore(self, file: FileWithPlaceholders) -> bytes:
+        """Return a file with the original text of the values that are still the same."""
+        raw = file.raw
+        imports = self._list_imports(file.path)
+        if not file.is_dotenv:
+            for imported in imports:
+                raw = restore_config(imported, raw, self._stored)
+            return raw
+        delivered = self._values.delivered.get(file.path, {})
+        values = {
+            mark.variable: find_value(mark, delivered, self._values.reference_values) for mark in file.placeholders
+        }
+        if values:
+            self._line_values[file.path] = values
+        assigned = {each.line.name for each in file.statements if each.line is not None}
+        disabled = list_disabled(raw.decode("utf-8-sig", "replace")).keys() - assigned
+        switched_off = {
+            entry.key: self._stored[ref]
+            for imported in reversed(imports)
+            for ref, entry in imported.entries.items()
+            if entry.key in disabled and ref in self._stored
+        }
+        loaders = self._loaders.find_loaders(file) if values else []
+        for imported in imports:
+            raw = restore_dotenv_lines(imported, raw, values | switched_off, loaders)
+        still_disabled = list_disabled(raw.decode("utf-8-sig", "replace"))
+        if commented := [name for name in switched_off if name not in still_disabled]:
+            self.commented[os.path.relpath(file.path)] = commented
+            self._filled |= {(file.path, name) for name in commented}
+        edited = imports[0].edited if imports else None
+        if edited is not None and (lost := list_lost_settings(edited, file.raw)):
+            self.lost[file.path] = list(lost)
+            if is_overwritten(edited, file.raw):
+                raw = add_as_comments(raw, lost.values())
+        return raw
+
+    def _fill(self, before: FileWithPlaceholders, file: FileWithPlaceholders) -> WriteBack:
+        """Plan to write the values of the placeholders that `_restore` has left."""
+        referred = self._values.reference_values
+        if before.is_dotenv:
+            values = self._line_values.get(file.path, {})
+            marks = [mark._replace(is_declared=True) for mark in file.placeholders]
+            loaders = self._loaders.find_loaders(file) if marks else []
+            write = plan_write_back(file._replace(placeholders=marks), values, referred, loaders)
+        elif not file.placeholders:
+            write = WriteBack(file, file.raw, [], self._list_unrestored_blanks(file))
+        elif is_mcp_file(file.path):
+            write = plan_mcp_write_back(file, referred)
+        else:
+            write = plan_config_write_back(file, referred)
+        for mark in before.placeholders:
+            if mark.variable not in write.problems:
+                self._filled.add((file.path, mark.variable))
+                self._filled_entries.update(place.ref for place in mark.entries[:1])
+        return write
+
+    def _list_unrestored_blanks(self, file: FileWithPlaceholders) -> dict[str, str]:
+        problems: dict[str, str] = {}
+        for imported in self._list_imports(file.path):
+            if imported.record.treatment is FileTreatment.BLANK:
+                removed = list_removed_entries(imported.fingerprints, imported.record, file.raw)
+                keys = [
+                    entry.key for ref, entry in imported.entries.items() if ref.name in removed and ref in self._stored
+                ]
+                problems |= dict.fromkeys(keys, _NO_REFERENCE)
+        return problems
+
+    def _find_additions(self, files: Sequence[FileWithPlaceholders]) -> Flow[list[Addition]]:
+        dotenvs = {file.path: file for file in files if file.is_dotenv}
+        elsewhere = {
+            place.ref for file in files if not file.is_dotenv for mark in file.placeholders for place in mark.entries
+        }
+        elsewhere |= {
+            ref for each in self._imports if not each.is_dotenv or each.original is None for ref in each.entries
+        }
+        finder = AdditionFinder(self._operations, self._values, dotenvs, self._line_values, elsewhere)
+        additions = []
+        for project in self._list_projects():
+            if self._service is None or self._service in project.manifest.services:
+                additions += yield from finder.find_additions(project)
+        return additions
+
+    def _list_projects(self) -> list[Project]:
+        """The projects that have dotenv files; if none has, the nearest one, provided that it has imported a file."""
+        checkout = self._checkout
+        projects = list(filter(None, map(checkout.projects.get, checkout.own_folders)))
+        with_table = [
+            each for each in projects if any(table.directory == each.directory for table in each.manifest.dotenvs)
+        ]
+        return with_table or (projects[:1] if self._imports or self._line_values else [])
+
+    def _add(self, addition: Addition) -> None:
+        write = self._writes.get(addition.path) or _begin_write(addition)
+        write = add_line(
+            write,
+            addition.variable,
+            addition.value,
+            self._loaders.find_loaders(write.file),
+            is_template=addition.is_template,
+            may_replace=addition.may_replace,
+        )
+        self._writes[addition.path] = write
+        if addition.variable not in write.problems:
+            self._added.add(addition.value)
+        else:
+            manifest = addition.project.manifest
+            entry = manifest.declarations[addition.variable].entry
+            self.failed.add(Ref(manifest.find_home_service(addition.variable), entry))
+
+    def _apply_to_disk(self, write: WriteBack) -> WriteBack:
+        """Make a plan replace what is on disk, with no wider permissions than the file had before the import."""
+        path = write.file.path
+        changed = [imported for imported in self._list_imports(path) if imported.original is not None]
+        return write._replace(
+            file=write.file._replace(raw=self._on_disk.get(path, write.file.raw)),
+            is_new=not os.path.lexists(path),
+            permissions=changed[-1].record.permissions if changed else None,
+        )
+
+    def _list_settled(self, imported: ImportedFile) -> set[Ref]:
+        """The entries of a recorded file whose values it will have."""
+        entries = imported.entries
+        write = self._writes.get(imported.path)
+        if write is None:
+            return set()
+        if imported.is_dotenv and imported.original is not None:
+            return {ref for ref, entry in entries.items() if (imported.path, entry.key) in self._filled}
+        removed = set[str]()
+        if not imported.fingerprints.matches(imported.record.before, "file", write.after):
+            removed = list_removed_entries(imported.fingerprints, imported.record, write.after)
+        unchanged = {ref for ref, entry in entries.items() if imported.has_imported(entry, self._stored.get(ref))}
+        return self._filled_entries | {ref for ref in unchanged if ref.name not in removed}
+
+
+def _begin_write(addition: Addition) -> WriteBack:
+    """The plan for a file that has no placeholders, or does not exist."""
+    project = addition.project
+    loaders = next((table.loaders for table in project.manifest.dotenvs if table.directory == project.directory), None)
+    raw = drafts.read(addition.path) if os.path.isfile(addition.path) else None
+    file = FileWithPlaceholders(addition.path, raw or b"", (), (), loaders, project, is_dotenv=True)
+    return WriteBack(file, file.raw, [], {})
+
+
+def _rank_by_inheritance(write: WriteBack) -> tuple[int, int]:
+    """A value in a file hides the stored ones of the profiles and apps below it, so a repeated run would miss those."""
+    project = write.file.project
+    return (0, 0) if project is None else (len(project.directory), len(project.manifest.profiles))

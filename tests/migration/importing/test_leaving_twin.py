@@ -1,0 +1,290 @@
+"""`import --undo --all` leaves the files that the same changes make of a plaintext twin, as real loaders read them."""
+
+from __future__ import annotations
+
+import json
+import stat
+
+import pytest
+from dotenv import dotenv_values
+
+from rules.user import User
+
+from .workshop import OTHER, SECRET, read, write
+
+pytestmark = pytest.mark.long
+
+THIRD = "Hs5Vb8Nq1Kx4Zt7Lc2Wm"
+PYTHON = {"requirements.txt": "python-dotenv\n", "app.py": "from dotenv import load_dotenv\nload_dotenv()\n"}
+ENV = f"PORT=3000\nexport API_TOKEN='{SECRET}'  # ours\nDB_PASSWORD={SECRET}2\n"
+PRODUCTION = f"DB_PASSWORD={SECRET}3\n"
+FILES = {**PYTHON, ".gitignore": ".env\n.env.production\n", ".env": ENV, ".env.production": PRODUCTION}
+COMMIT = "git init -qb main; git add -A; git commit -qm start"
+
+
+@pytest.fixture
+def user(tmp_path):
+    made = User(tmp_path)
+    made.directory = tmp_path / "shop"
+    write(made, FILES)
+    made.do("import .env .env.production")
+    return made
+
+
+def _leave(user, options="", status=0):
+    done = user.fw(f"import --undo --all {options}")
+    output = " ".join((done.out.decode() + done.err).split())
+    assert done.status == status, output
+    assert not any(value in output for value in (SECRET, OTHER, THIRD))
+    return output
+
+
+def _load(user, name=".env"):
+    return dotenv_values(user.directory / name)
+
+
+def _edit(user, name, text, file=".env"):
+    """Replace a variable's line, if it has one."""
+    lines = read(user, file).splitlines(keepends=True)
+    write(user, {file: "".join(text if f"{name}=" in line else line for line in lines)})
+
+
+def _set(user, name, value, profile=None, *, has_line=True):
+    """Store a value. Without a line, it is as version 1.5.0 or a teammate leaves it."""
+    before = {file: read(user, file) for file in (".env", ".env.production")}
+    user.do(f"set {name}" + (f" --profile {profile}" if profile else ""), value)
+    if not has_line:
+        write(user, before)
+
+
+def _list_stored(user):
+    return sorted(f"{row['service']}/{row['name']}" for row in json.loads(user.do("list --all --json")))
+
+
+def _read_all(user):
+    files = [path for path in user.directory.rglob("*") if path.is_file() and ".git" not in path.parts]
+    return {path.relative_to(user.directory).as_posix(): path.read_text() for path in files}
+
+
+def _add_profile(user, name, parent="default"):
+    write(
+        user, {"factorywager.toml": read(user, "factorywager.toml") + f'[profiles.{name}]\ninherits = ["{parent}"]\n'}
+    )
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+@pytest.mark.parametrize("has_line", [True, False])
+def test_each_profile_gets_its_own_values_and_not_the_inherited_ones(user, has_line, has_record):
+    _set(user, "MAIL_TOKEN", f"{OTHER} #1", has_line=has_line)
+    _set(user, "API_TOKEN", THIRD, "production", has_line=has_line)
+    _set(user, "DB_PASSWORD", OTHER)
+    if not has_record:
+        user.do("migrate --forget --all")
+    before = (_read_all(user), _list_stored(user))
+    planned = json.loads(user.do("import --undo --all --json --dry-run"))
+    assert (_read_all(user), _list_stored(user)) == before
+    done = json.loads(user.do("import --undo --all --json"))
+    assert planned == done | {"dry_run": True, "outcome": "would-be-undone"}
+    assert done["remaining"] == []
+    assert _load(user) == {"PORT": "3000", "API_TOKEN": SECRET, "DB_PASSWORD": OTHER, "MAIL_TOKEN": f"{OTHER} #1"}
+    assert _load(user, ".env.production") == {"DB_PASSWORD": f"{SECRET}3", "API_TOKEN": THIRD}
+    assert read(user, "factorywager.toml") == before[0]["factorywager.toml"]
+    _leave(user, status=3)
+
+
+def test_an_import_that_is_undone_at_once_restores_every_byte(user):
+    _leave(user)
+    assert (_read_all(user), _list_stored(user)) == (FILES, [])
+
+
+def test_the_selected_profile_does_not_reach_the_base_file(user):
+    assert user.fw("import --undo --all", FACTORYWAGER_PROFILE="production").status == 0
+    assert _read_all(user) == FILES
+
+
+def test_a_profile_without_a_file_gets_a_private_one(user):
+    _add_profile(user, "staging", "production")
+    _add_profile(user, "preview")
+    _set(user, "API_TOKEN", OTHER, "staging")
+    user.shell(COMMIT)
+    assert "git does not ignore .env.staging" in _leave(user)
+    assert _load(user, ".env.staging") == {"API_TOKEN": OTHER, "DB_PASSWORD": f"{SECRET}3"}
+    assert stat.S_IMODE((user.directory / ".env.staging").stat().st_mode) == 0o600
+    assert not (user.directory / ".env.preview").exists()
+
+
+@pytest.mark.parametrize("kind", ["tracked", "link", "UTF-16"])
+def test_a_file_that_must_not_get_a_secret_is_named(user, kind):
+    _add_profile(user, "staging")
+    _set(user, "API_TOKEN", OTHER, "staging")
+    path = user.directory / ".env.staging"
+    if kind == "link":
+        path.symlink_to(user.home / "outside")
+    path.write_text("HOST=staging\n", encoding="utf-16" if kind == "UTF-16" else "utf-8")
+    before = path.read_bytes()
+    if kind == "tracked":
+        user.shell(COMMIT)
+    assert "Could not write API_TOKEN into" in _leave(user, status=20)
+    assert path.read_bytes() == before
+    assert user.do("get -n API_TOKEN --profile staging") == OTHER
+
+
+def test_a_tracked_file_gets_its_secrets_back_with_a_warning(user):
+    user.shell(f"rm .gitignore; {COMMIT}")
+    assert "git tracks .env," in _leave(user)
+    assert read(user, ".env") == ENV
+
+
+def test_a_committed_manifest_stays(user):
+    user.shell(COMMIT)
+    output = _leave(user)
+    assert "Kept factorywager.toml" in output
+    assert "git " not in output
+    assert user.shell("git status --porcelain") == ""
+
+
+def test_a_replaced_key_stays_replaced_for_another_worktree(user):
+    user.shell(f"{COMMIT}; git worktree add -q ../other; cp .env ../other")
+    _edit(user, "API_TOKEN", f"API_TOKEN={OTHER}\n")
+    user.do("import --force")
+    _leave(user)
+    assert SECRET + "'" not in read(user, ".env")
+    assert _load(user)["API_TOKEN"] == OTHER
+    user.directory = user.home / "other"
+    assert user.do("get -n API_TOKEN") == OTHER
+    _leave(user)
+    assert _load(user) == {"PORT": "3000", "API_TOKEN": OTHER, "DB_PASSWORD": f"{SECRET}2"}
+
+
+def test_a_key_that_was_imported_twice_leaves_the_store(user):
+    _edit(user, "API_TOKEN", f"API_TOKEN={OTHER}\n")
+    user.do("import --force")
+    _leave(user)
+    assert (_load(user)["API_TOKEN"], _list_stored(user)) == (OTHER, [])
+
+
+@pytest.mark.parametrize("line", ["kept", "deleted", "switched off"])
+def test_a_deleted_secret_does_not_come_back(user, line):
+    text = read(user, ".env")
+    user.do("delete API_TOKEN --yes")
+    write(user, {".env": text})
+    if line != "kept":
+        _edit(user, "API_TOKEN", "" if line == "deleted" else "# # API_TOKEN=fw://local.shop/api-token\n")
+    output = _leave(user, status=20 if line == "kept" else 0)
+    assert ("API_TOKEN" in output) == (line == "kept")
+    assert _load(user) == {"PORT": "3000", "DB_PASSWORD": f"{SECRET}2"}
+    assert f"'{SECRET}'" not in read(user, ".env")
+    assert _list_stored(user) == []
+
+
+def test_a_deleted_line_gets_the_present_value_before_it_is_used(user):
+    _set(user, "API_TOKEN", OTHER)
+    _edit(user, "API_TOKEN", "")
+    write(user, {".env": read(user, ".env") + "URL=https://${API_TOKEN}@example.com"})
+    _leave(user)
+    assert _load(user)["URL"] == f"https://{OTHER}@example.com"
+
+
+@pytest.mark.parametrize("typed", [OTHER, ""])
+def test_a_typed_value_stays_and_the_hidden_one_is_named(user, typed):
+    _edit(user, "API_TOKEN", f"API_TOKEN={typed}\n")
+    assert "Stored, but not in any dotenv file: api-token." in _leave(user)
+    assert read(user, ".env") == f"PORT=3000\nAPI_TOKEN={typed}\nDB_PASSWORD={SECRET}2\n"
+    assert _list_stored(user) == ["local.shop/api-token"]
+
+
+def test_a_line_that_is_switched_off_does_not_get_an_old_value(user):
+    _set(user, "API_TOKEN", OTHER)
+    _edit(user, "API_TOKEN", "# # API_TOKEN=fw://local.shop/api-token\n")
+    assert "Stored, but not in any dotenv file: api-token." in _leave(user)
+    assert "API_TOKEN" not in _load(user)
+    assert f"'{SECRET}'" not in read(user, ".env")
+
+
+def test_protected_and_rotated_values(user):
+    _set(user, "MAIL_TOKEN", OTHER, has_line=False)
+    user.do("rotate DB_PASSWORD --driver generated")
+    rotated = user.do("get -n DB_PASSWORD")
+    user.prepare_protection()
+    user.do("protect MAIL_TOKEN")
+    user.do("protect API_TOKEN")
+    assert "Stored, but" not in _leave(user)
+    assert _load(user) == {"PORT": "3000", "API_TOKEN": SECRET, "DB_PASSWORD": rotated, "MAIL_TOKEN": OTHER}
+
+
+@pytest.mark.parametrize("example", [None, "PORT=3000\nAPI_TOKEN=changeme\nDB_PASSWORD=\n"])
+@pytest.mark.parametrize("is_set_up", [True, False])
+def test_a_clone_that_never_imported(user, example, is_set_up):
+    if example:
+        write(user, {".env.example": example})
+    user.shell(f"{COMMIT}; git clone -q . ../clone")
+    user.directory = user.home / "clone"
+    if is_set_up:
+        user.do("setup")
+    elif example:
+        write(user, {".env": example})
+    stored = _list_stored(user)
+    _leave(user)
+    assert _load(user) == {"API_TOKEN": SECRET, "DB_PASSWORD": f"{SECRET}2"} | ({"PORT": "3000"} if example else {})
+    assert _load(user, ".env.production") == {"DB_PASSWORD": f"{SECRET}3"}
+    assert (_list_stored(user), user.shell("git status --porcelain")) == (stored, "")
+
+
+def test_each_app_of_a_monorepo_gets_its_own_additions(tmp_path):
+    user = User(tmp_path)
+    root = user.directory = tmp_path / "mono"
+    write(user, {"package.json": '{"workspaces": ["apps/*"]}', ".env": f"ROOT_TOKEN={SECRET}\n"})
+    for app in ("api", "web"):
+        write(user, {f"apps/{app}/package.json": '{"dependencies": {"dotenv": "*"}}'})
+        write(user, {f"apps/{app}/.env": f"API_TOKEN={SECRET}{app}\n"})
+    user.do("import")
+    user.directory = root / "apps/web"
+    before = read(user, ".env")
+    user.do("set MAIL_TOKEN", OTHER)
+    write(user, {".env": before})
+    user.directory = root
+    _leave(user)
+    assert _load(user) == {"ROOT_TOKEN": SECRET}
+    assert _load(user, "apps/api/.env") == {"API_TOKEN": f"{SECRET}api"}
+    assert _load(user, "apps/web/.env") == {"API_TOKEN": f"{SECRET}web", "MAIL_TOKEN": OTHER}
+
+
+def test_a_value_that_no_line_can_hold_is_named(user):
+    manifest = read(user, "factorywager.toml")
+    write(user, {"factorywager.toml": manifest + '[secrets.TLS_KEY]\nas = { file = "key.pem" }\n'})
+    _set(user, "TLS_KEY", OTHER, has_line=False)
+    assert "TLS_KEY into .env: `fw run` delivers it as a file" in _leave(user, status=20)
+    assert read(user, ".env") == ENV
+
+
+@pytest.mark.parametrize("options", ["", "--all"])
+def test_a_setting_that_was_removed_is_named_and_stays_removed(user, options):
+    _edit(user, "PORT", "")
+    assert "since the import: PORT." in user.do(f"import --undo {options}")
+    assert "PORT" not in read(user, ".env")
+
+
+@pytest.mark.parametrize(("options", "line"), [("", "PORT=3000"), ("--all", "# PORT=3000")])
+def test_the_settings_of_a_file_that_was_overwritten_come_back(user, options, line):
+    write(user, {".env": ""})
+    user.do(f"import --undo {options}")
+    assert line in read(user, ".env").splitlines()
+    assert _load(user)["API_TOKEN"] == SECRET
+
+
+def test_a_missing_file_needs_force_and_gets_the_present_values(user):
+    _set(user, "DB_PASSWORD", OTHER)
+    (user.directory / ".env").unlink()
+    assert "no longer exists" in user.fw("import --undo --all").err
+    _leave(user, "--force")
+    assert read(user, ".env") == ENV.replace(f"{SECRET}2", OTHER)
+
+
+def test_a_reference_of_migrate_gets_the_present_value(tmp_path):
+    user = User(tmp_path)
+    user.directory = tmp_path / "shop"
+    write(user, {".env": ENV})
+    user.do("migrate --secrets --replace --service shop")
+    user.do("set api-token --service shop", OTHER)
+    _leave(user)
+    assert _load(user) == {"PORT": "3000", "API_TOKEN": OTHER, "DB_PASSWORD": f"{SECRET}2"}
