@@ -18,13 +18,16 @@ if TYPE_CHECKING:
 
     from ...cli.session import Session
     from ..importing.batch import ImportBatch
+    from ..importing.choosing import ImportCandidate
     from ..importing.onepassword import OpValue
     from ..migrations import MigrationJob, Migrator
 
 
 def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
     """The variables that the user wants to move; ``None`` for the proposed ones."""
-    proposed = {move.found.key: move.reason for plan in batch.plans for move in plan.moves if move.is_new}
+    proposed = {
+        move.found.key: describe_kind(move.reason) for plan in batch.plans for move in plan.moves if move.is_new
+    }
     while proposed:
         question = f"Move {'it' if len(proposed) == 1 else 'them'} to {describe_current_store(session)}? [Y/n/choose]"
         answer = session.prompts.line(question, "").strip().lower()
@@ -34,18 +37,25 @@ def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
             return frozenset()
         if answer in ("c", "choose"):
             others = {
-                each.name: each.secret_reason for plan in batch.plans for each in plan.skipped if not each.must_stay
+                each.name: _describe_skipped(each)
+                for plan in batch.plans
+                for each in plan.skipped
+                if not each.must_stay
             }
             return _choose(session, proposed, others)
     return None
 
 
-def _choose(session: Session, proposed: dict[str, str | None], others: dict[str, str | None]) -> frozenset[str]:
+def _describe_skipped(candidate: ImportCandidate) -> str:
+    return f"same as in {candidate.example}" if candidate.is_public_sample else describe_kind(candidate.secret_reason)
+
+
+def _choose(session: Session, proposed: dict[str, str], others: dict[str, str]) -> frozenset[str]:
     reasons = proposed | {name: reason for name, reason in others.items() if name not in proposed}
     numbers = {str(number): name for number, name in enumerate(reasons, 1)}
     for number, name in numbers.items():
         mark = "*" if name in proposed else " "
-        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({describe_kind(reasons[name])})")
+        session.output.note(f"  {number:>{len(str(len(numbers)))}} {mark} {name}  ({reasons[name]})")
     while True:
         words = session.prompts.line("Move which? Enter names or numbers, * for the marked ones, all or none", "*")
         groups = {"*": list(proposed), "all": list(reasons), "none": []}

@@ -16,6 +16,7 @@ from ...model.op_references import OP_UNRESOLVED
 from ...model.plurals import format_count
 from ...model.ref import describe_store, escape_text
 from ...model.shell import chain_commands, join_arguments, quote_argument
+from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.layout import DotenvLayout
 from ...project.dotenv.modes import is_loaded_in
 from ...system.git import read_committed_file
@@ -23,7 +24,12 @@ from ..checkout import load_project
 from ..importing.cautions import join_names, list_cautions, list_checked_loaders
 from ..importing.choosing import COMMITTED_SKIP_REASON, ImportCandidate
 from ..importing.gathering import find_other_files
-from ..importing.plaintext import describe_leftovers
+from ..importing.plaintext import (
+    describe_copied_secrets,
+    describe_keys_in_examples,
+    describe_leftovers,
+    group_by_example,
+)
 from ..importing.reading import ParsedValue
 from ..selection import STRAY_SECRET, find_secret_reason
 from ..start_command import find_start_command
@@ -94,12 +100,16 @@ class ImportReport:
         if self._moved:
             files = join_names(move.file.display_path for move in self._moved)
             settings = sum(
-                each.secret_reason is None or (each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON)
+                each.secret_reason is None
+                or each.is_public_sample
+                or (each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON)
                 for each in self._left
             )
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
+        for text in self._describe_samples():
+            self._session.output.note(text)
         for text in dict.fromkeys([*self._describe_leftovers(), *self._describe_new_tables()]):
             self._session.output.warning(text)
         self.warn()
@@ -139,16 +149,36 @@ class ImportReport:
         text = adapt_program_name("\n".join(map(escape_text, lines)))
         return Result(self._build_document, text=text or None, failure=failure, status=status)
 
+    def _list_samples(self) -> list[ImportCandidate]:
+        """The values that stay only because a committed example has them."""
+        if self._only:
+            return []
+        return [each for each in self._left if each.is_public_sample and each.name not in self._without]
+
+    def _describe_samples(self) -> Iterator[str]:
+        groups = group_by_example(self._list_samples())
+        for example, samples in groups.items():
+            yield f"Not moved, because the committed {example} has the same value:"
+            yield f"  {', '.join(dict.fromkeys(each.name for each in samples))}"
+        if groups:
+            yield "If one is a real secret, move it with `fw import FILE --only NAME`, and rotate it."
+
     def _describe_leftovers(self) -> Iterator[str]:
+        yield from describe_keys_in_examples(each for each in self._list_samples() if may_be_real(each.found.value))
         for plan in self.batch.plans:
             undecided = [
                 each
                 for each in plan.skipped
                 if not self._only and each.name not in self._without and not self._is_unmovable(each)
             ]
-            yield from self._session.run(
-                describe_leftovers(undecided, DotenvLayout(plan.table, self._gathered.survey.top))
-            )
+            layout = DotenvLayout(plan.table, self._gathered.survey.top)
+            yield from self._session.run(describe_leftovers(undecided, layout))
+            secrets = [
+                move.found
+                for move in plan.moves
+                if move.is_new and move.reason and move.file.find_example(move.found.key, move.found.value) is None
+            ]
+            yield from describe_copied_secrets(secrets, layout)
 
     def _describe_new_tables(self) -> Iterator[str]:
         """Releases before 1.4.0 reject ``[dotenv]``, and teammates may already use a committed manifest with one."""
@@ -168,7 +198,7 @@ class ImportReport:
             return False
         if self._only:
             return candidate.must_stay and candidate.name in self._only
-        is_secret = candidate.secret_reason is not None or candidate.is_wanted
+        is_secret = (candidate.secret_reason is not None and candidate.example is None) or candidate.is_wanted
         return is_secret and candidate.must_stay and candidate.name not in self._without
 
     def _summarize(self) -> Iterator[str]:
@@ -190,7 +220,7 @@ class ImportReport:
             )
         if not batch.jobs:
             files = join_names(file.display_path for file in self._gathered.files)
-            is_left = self._is_answered or any(each.secret_reason for each in self._left)
+            is_left = self._is_answered or any(each.secret_reason and not each.example for each in self._left)
             secrets = "secrets" if batch.root.manifest_file is None else "new secrets"
             yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
             if defaults := [
@@ -299,15 +329,17 @@ def _find_stray_secrets(plan: FolderPlan, *, is_explicit: bool) -> Iterator[Impo
     for file in plan.files:
         source, reading = file.source, ParsedValue("", None)
         for found in source.values:
-            for reason in filter(
-                None, (find_secret_reason(source, found._replace(value=other)) for other in found.overridden_values)
-            ):
+            earlier = [
+                value
+                for value in found.overridden_values
+                if file.find_example(found.key, value) is None or may_be_real(value)
+            ]
+            for reason in filter(None, (find_secret_reason(source, found._replace(value=value)) for value in earlier)):
                 yield ImportCandidate(file, found, reading, reason, DUPLICATES_STAY_REMARK, must_stay=True)
         if file.is_selected and not os.path.basename(file.path).endswith(".example"):
             for line, reason in find_unparsed_secrets(source):
-                skip_reason = (
-                    COMMITTED_SKIP_REASON if not is_explicit and file.is_line_committed(line) else STRAY_SECRET
-                )
+                is_public = file.is_line_from_example(line) or (not is_explicit and file.is_line_committed(line))
+                skip_reason = COMMITTED_SKIP_REASON if is_public else STRAY_SECRET
                 yield ImportCandidate(
                     file, FoundValue(f"line {line}", "?", line), reading, reason, skip_reason, must_stay=True
                 )

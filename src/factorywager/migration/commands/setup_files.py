@@ -45,7 +45,11 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
             kept[name] = outcome
         elif not list_used_variables(primary_file.lines[name].text):
             is_missing = outcome.source == primary_file.path and is_sample(layout, primary_file.lines[name])
-            kept[name] = outcome._replace(status=ValueStatus.MISSING_REQUIRED) if is_missing else outcome
+            # `import` has left the sample as a setting if only another profile, such as production, needs a secret
+            is_optional = resolver.manifest.origin(name, "required") and not outcome.declaration.required
+            is_setting = is_optional and primary_file.lines[name].text
+            status = ValueStatus.MISSING_OPTIONAL if is_setting else ValueStatus.MISSING_REQUIRED
+            kept[name] = outcome._replace(status=status) if is_missing else outcome
     return kept
 
 

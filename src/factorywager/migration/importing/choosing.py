@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...detection.heuristics import Appearance
 from ...formats import sops
 from ...formats.classification import PLACEHOLDER, rate_randomness
-from ...model.op_references import OP_UNRESOLVED
+from ...model.op_references import OP_UNRESOLVED, has_op_reference
 from ...model.reference import is_reference
+from ...project.dotenv.committed_examples import may_be_real
 from ...project.dotenv.file_names import LOCAL_SUFFIX
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from .targets import ImportTarget
 
 COMMITTED_SKIP_REASON: Final = "a committed default"  # `ImportCandidate.skip_reason` of one
+EXAMPLE_SKIP_REASON: Final = "the same as the committed example"
 
 
 class ImportSelection(NamedTuple):
@@ -53,6 +55,7 @@ class ImportCandidate(NamedTuple):
         must_stay: whether it stays even then.
         is_wanted: whether it is to move.
         is_committed: whether git's last commit has the same line.
+        example: the committed example that has the same value, which makes it a setting.
     """
 
     file: ImportFile
@@ -63,6 +66,7 @@ class ImportCandidate(NamedTuple):
     must_stay: bool
     is_wanted: bool = False
     is_committed: bool = False
+    example: str | None = None
 
     @property
     def name(self) -> str:
@@ -72,6 +76,11 @@ class ImportCandidate(NamedTuple):
     def is_template(self) -> bool:
         """Whether its loaders build it from other variables."""
         return self.reading.value is None and bool(self.reading.used_variables)
+
+    @property
+    def is_public_sample(self) -> bool:
+        """Whether it would count as a secret, if the committed example did not have it."""
+        return self.example is not None and self.secret_reason is not None
 
     @property
     def looks_real(self) -> bool:
@@ -129,6 +138,8 @@ def classify_files(
                     else _classify_line
                 )
                 candidate = judge(file, found, read_line(file, found, loaders, variables))
+                if judge is _classify_line:
+                    candidate = _apply_example(candidate)
                 if target is not None:
                     candidate = _apply_declaration(candidate, target, layout, line)
                 is_committed = line is not None and before is not None and line.text == before.text
@@ -183,13 +194,26 @@ def _classify_line(file: ImportFile, found: FoundValue, reading: ParsedValue) ->
     )
 
 
+def _apply_example(candidate: ImportCandidate) -> ImportCandidate:
+    value = candidate.found.value
+    example = candidate.file.find_example(candidate.name, candidate.reading.raw_text)
+    if example is None or not value or is_reference(value) or has_op_reference(value):
+        return candidate
+    if candidate.secret_reason is None or candidate.must_stay:
+        return candidate._replace(example=example)
+    return candidate._replace(example=example, skip_reason=EXAMPLE_SKIP_REASON)
+
+
 def _apply_declaration(
     candidate: ImportCandidate, target: ImportTarget, layout: DotenvLayout, line: DotenvLine | None
 ) -> ImportCandidate:
     """A declared secret is one whatever it looks like, unless its line is still the sample of the example file."""
     if candidate.name not in target.dotenv_table.variables or candidate.must_stay or line is None:
         return candidate
-    if is_sample(layout, line):
+    if candidate.is_public_sample:
+        return candidate
+    is_copied_secret = candidate.secret_reason is not None and may_be_real(candidate.found.value)
+    if candidate.example is not None or (is_sample(layout, line) and not is_copied_secret):
         return candidate._replace(secret_reason=None, skip_reason=PLACEHOLDER)
     return candidate._replace(
         secret_reason=candidate.secret_reason or ("declared" if target.declarations[candidate.name].secret else None)
@@ -198,10 +222,15 @@ def _apply_declaration(
 
 def _flag_embedded_secrets(candidates: Sequence[ImportCandidate]) -> list[ImportCandidate]:
     """Mark a setting as a secret if it contains a secret's value, such as a command with the password."""
-    secrets = [ChosenValue(each.file.source, each.found, each.name) for each in candidates if each.secret_reason]
+    secrets = [
+        ChosenValue(each.file.source, each.found, each.name)
+        for each in candidates
+        if each.secret_reason and each.example is None
+    ]
     plain: dict[int, list[FoundValue]] = {}
     for each in candidates:
-        if each.secret_reason is None and not each.must_stay and each.skip_reason != PLACEHOLDER:
+        is_setting = each.secret_reason is None and each.example is None
+        if is_setting and not each.must_stay and each.skip_reason != PLACEHOLDER:
             plain.setdefault(id(each.file), []).append(each.found)
     files = {id(each.file): each.file for each in candidates}
     sources = [files[key].source._replace(values=values, raw=b"") for key, values in plain.items()]
@@ -214,4 +243,4 @@ def _is_wanted(candidate: ImportCandidate, selection: ImportSelection) -> bool:
         return False
     if selection.only is not None:
         return candidate.name in selection.only
-    return selection.include_all or candidate.secret_reason is not None
+    return selection.include_all or (candidate.secret_reason is not None and candidate.example is None)

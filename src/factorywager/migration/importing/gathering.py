@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...project import value_files
+from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
 from ...project.location import COMMON_DOTENV_NAMES, is_within
 from ...system.git import read_committed_file
+from ...system.repositories import find_worktree_root
 from .finding import (
     can_manifest_cover,
     find_app_folder,
@@ -80,8 +82,13 @@ def gather_input(
         taken = [each.service for each in targets.values()]
         targets[folder] = find_target(folder, list(grouped.get(folder, {}).values()), services, taken)
     folders = []
+    examples: dict[str, CommittedExamples] = {}
     for folder, folder_sources in grouped.items():
-        folders.append((targets[folder], (yield from _read_files(targets[folder], folder_sources, survey, deadline))))
+        top = find_worktree_root(folder) or folder
+        if top not in examples:
+            examples[top] = yield from read_committed_examples(top, deadline)
+        files = yield from _read_files(targets[folder], folder_sources, survey, examples[top], deadline)
+        folders.append((targets[folder], files))
     return ImportInput(targets[root_folder], folders, survey)
 
 
@@ -90,6 +97,7 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
     from ..selection import find_secret_reason
 
     taken = {file.source.path for file in gathered.files}
+    examples = gathered.files[0].examples
     found = []
     for path in gathered.survey.files:
         is_other = (
@@ -101,8 +109,9 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
             source = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
         except FactoryWagerError:
             continue  # importing it says what is wrong
+        own_values = [each for each in source.values if examples.find_example(each.key, each.value, path) is None]
         if (
-            any(find_secret_reason(source, each) for each in source.values)
+            any(find_secret_reason(source, each) for each in own_values)
             and (yield from read_committed_file(path, deadline)) is None
         ):
             found.append(source.given_path or "")
@@ -127,7 +136,11 @@ def _find_root(base_folder: str, folders: Sequence[str]) -> str:
 
 
 def _read_files(
-    target: ImportTarget, folder_sources: dict[str, ValueFile], survey: RepositorySurvey, deadline: Deadline
+    target: ImportTarget,
+    folder_sources: dict[str, ValueFile],
+    survey: RepositorySurvey,
+    examples: CommittedExamples,
+    deadline: Deadline,
 ) -> Flow[list[ImportFile]]:
     """The files to import, and those whose lines or loaders matter for them."""
     earlier = [os.path.normpath(os.path.join(target.folder, file)) for file in target.dotenv_table.files]
@@ -139,5 +152,5 @@ def _read_files(
     files = []
     for path, source in sorted(sources.items()):
         committed = yield from read_committed_file(path, deadline)
-        files.append(ImportFile(path, source, survey.find_readers(path), committed, path in folder_sources))
+        files.append(ImportFile(path, source, survey.find_readers(path), committed, examples, path in folder_sources))
     return files

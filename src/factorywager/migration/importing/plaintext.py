@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, Final
 
 from ...detection.heuristics import Appearance
 from ...detection.names import classify_name, name_implies_random_value
+from ...detection.samples import has_issued_token, is_default_password
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...formats.classification import CONFIGURATION, find_suspicion, rate_randomness
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
 from ...project import value_files
+from ...project.dotenv.committed_examples import CommittedExamples, may_be_real, read_committed_examples
 from ...project.dotenv.file_names import is_backup_copy
 from ...project.dotenv.values import is_sample
 from ...project.location import COMMON_DOTENV_NAMES
@@ -29,6 +31,7 @@ from .reading import ImportFile
 
 if TYPE_CHECKING:
     from ...flow import Flow
+    from ...formats.found import FoundValue
     from ...project.dotenv.layout import DotenvLayout
     from ...project.value_files import ValueFile
 
@@ -46,9 +49,10 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     folders, imported = _list_folders(layout), {file.path for file in layout.imported}
     paths = [file.path for file in layout.files if os.path.dirname(file.path) in folders]
     imported.update(layout.resolve_path(name) for name in COMMON_DOTENV_NAMES)
+    examples = yield from read_committed_examples(layout.table.directory, Deadline(_READ_TIMEOUT))
     files = []
     for path in paths:
-        if (file := (yield from _read_file(path, is_selected=path in imported))) is not None:
+        if (file := (yield from _read_file(path, examples, is_selected=path in imported))) is not None:
             files.append(file)
     candidates = classify_files(files, layout)
     secrets = [each for each in candidates if not each.is_committed and _is_movable_secret(each, layout)]
@@ -58,11 +62,15 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     ]
     for file in files:
         strays = find_unparsed_secrets(file.source) if file.is_selected else []
-        if lines := [str(each.line) for each in strays if not file.is_line_committed(each.line)]:
+        numbers = [each.line for each in strays if not file.is_line_from_example(each.line)]
+        if lines := [str(number) for number in numbers if not file.is_line_committed(number)]:
             where = f"line{'s' if len(lines) > 1 else ''} {join_names(lines)}"
             warnings.append(
                 f"{file.display_path} seems to have a secret in a comment or command ({where}); remove it by hand"
             )
+    warnings += describe_keys_in_examples(
+        each for each in candidates if each.is_public_sample and has_issued_token(each.found.value)
+    )
     # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
     rest = [each for each in candidates if each.secret_reason or not _is_identifier(each)]
     return warnings + (yield from describe_leftovers(rest, layout))
@@ -79,6 +87,37 @@ def describe_leftovers(candidates: Sequence[ImportCandidate], layout: DotenvLayo
         warnings += _describe_copies(folder, layout)
         warnings += yield from describe_other_secret_files(folder)
     return warnings
+
+
+def describe_keys_in_examples(candidates: Iterable[ImportCandidate]) -> Iterator[str]:
+    """Warnings for these values, which look real although a committed example has them."""
+    for example, group in group_by_example(candidates).items():
+        for file, names in _group_names(group):
+            yield (
+                f"{example} is committed with what may be a real key for {join_names(names)}, which stays in "
+                f"{file.display_path}; if it is real, run `{_format_import(file, names, needs_only=True)}`, remove it "
+                f"from the example and rotate it"
+            )
+
+
+def describe_copied_secrets(secrets: Iterable[FoundValue], layout: DotenvLayout) -> Iterator[str]:
+    """Warnings for these secrets if an example has them too, as one does that was copied from the real file."""
+    private = [found for found in secrets if not is_default_password(found.value)]
+    for example in layout.examples:
+        values = {name: line.text.strip("'\"`") for name, line in example.lines.items()}
+        if names := [found.key for found in private if values.get(found.key) == found.value]:
+            yield (
+                f"{os.path.relpath(example.path)} has the same value for {join_names(names)}, and git does not have "
+                f"it yet; replace any real secret there with a placeholder before you commit or share the file"
+            )
+
+
+def group_by_example(candidates: Iterable[ImportCandidate]) -> dict[str, list[ImportCandidate]]:
+    """These values, by the committed example that has them."""
+    groups: dict[str, list[ImportCandidate]] = {}
+    for each in candidates:
+        groups.setdefault(each.example or "", []).append(each)
+    return groups
 
 
 def describe_other_secret_files(folder: str) -> Flow[list[str]]:
@@ -102,7 +141,7 @@ def _describe_values(candidates: Sequence[ImportCandidate], layout: DotenvLayout
         subject = "has a long or random value" if len(names) == 1 else "have long or random values"
         yield (
             f"{join_names(names)} in {file.display_path} {subject}; to move a secret that was missed, run "
-            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], is_short_number_or_path=True)}`"
+            f"`{_format_import(file, names if len(names) == 1 else ['NAME'], needs_only=True)}`"
         )
 
 
@@ -131,7 +170,11 @@ def _is_identifier(candidate: ImportCandidate) -> bool:
 
 
 def _is_sample(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
-    """Whether the example file has the value too."""
+    """Whether a committed example has the value too, or any example has it and it does not look real."""
+    if candidate.example is not None:
+        return True
+    if may_be_real(candidate.found.value):
+        return False
     lines = (file.lines.get(candidate.name) for file in layout.examples)
     return any(line is not None and line.text == candidate.reading.raw_text for line in lines)
 
@@ -160,12 +203,12 @@ def _list_folders(layout: DotenvLayout) -> list[str]:
     return list(dict.fromkeys([layout.table.directory, *map(os.path.dirname, paths)]))
 
 
-def _read_file(path: str, *, is_selected: bool) -> Flow[ImportFile | None]:
+def _read_file(path: str, examples: CommittedExamples, *, is_selected: bool) -> Flow[ImportFile | None]:
     with suppress(FactoryWagerError):
         if (source := (yield from _read_source(path, "dotenv"))) is not None:
             in_git = find_worktree_root(os.path.dirname(path)) is not None
             committed = (yield from read_committed_file(path, Deadline(_READ_TIMEOUT))) if in_git else None
-            return ImportFile(path, source, (), committed, is_selected)
+            return ImportFile(path, source, (), committed, examples, is_selected)
     return None
 
 
@@ -185,11 +228,11 @@ def _group_names(candidates: Iterable[ImportCandidate]) -> list[tuple[ImportFile
     return list(groups.values())
 
 
-def _format_import(file: ImportFile, names: Sequence[str], *, is_short_number_or_path: bool = False) -> str:
+def _format_import(file: ImportFile, names: Sequence[str], *, needs_only: bool = False) -> str:
     """The command that moves these variables, and no committed default beside them."""
     only = (
         [word for name in names for word in ("--only", name)]
-        if is_short_number_or_path or file.committed_content is not None
+        if needs_only or file.committed_content is not None
         else []
     )
     return f"fw import {join_arguments([file.display_path, *only])}"

@@ -7,14 +7,16 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ...detection.samples import has_issued_token
 from ...formats.classification import judge_value
-from ...project.dotenv.file_names import parse_mode
+from ...project.dotenv.file_names import is_dotenv_example, parse_mode
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.dotenv.values import list_used_variables
 from .value_syntax import is_plain_assignment, parse_written_value
 
 if TYPE_CHECKING:
     from ...formats.found import FoundValue
+    from ...project.dotenv.committed_examples import CommittedExamples
     from ...project.value_files import ValueFile
     from .readers import DotenvReader
 
@@ -30,6 +32,7 @@ class ImportFile(NamedTuple):
     Attributes:
         path: absolute, as its loaders name it.
         committed_content: the file as git's last commit has it; ``None`` if it is not there.
+        examples: the example files in that commit.
         is_selected: whether its secrets move; other files of the project only have their earlier lines adjusted.
     """
 
@@ -37,6 +40,7 @@ class ImportFile(NamedTuple):
     source: ValueFile
     readers: Sequence[DotenvReader]
     committed_content: bytes | None
+    examples: CommittedExamples
     is_selected: bool = True
 
     @property
@@ -59,6 +63,16 @@ class ImportFile(NamedTuple):
         """Whether git's last commit has this line too; the first is 1."""
         line = self.source.raw.split(b"\n")[number - 1].strip()
         return line in map(bytes.strip, (self.committed_content or b"").splitlines())
+
+    def is_line_from_example(self, number: int) -> bool:
+        """Whether a committed example has this line too, and it has no issuer's token; the first is 1."""
+        line = self.source.raw.split(b"\n")[number - 1]
+        return self.examples.has_line(line) and not has_issued_token(line.decode(errors="replace"))
+
+    def find_example(self, name: str, written: str) -> str | None:
+        """The committed example that has this value too, for messages; ``None`` if this file is an example itself."""
+        path = None if is_dotenv_example(self.path) else self.examples.find_example(name, written, self.path)
+        return path and os.path.relpath(path)
 
 
 class ParsedValue(NamedTuple):

@@ -5,6 +5,7 @@
     loaders.py    the known loaders, and how each treats variables and references
     lines.py      the lines that `import` leaves in a dotenv file, and a quick index of such a file
     layout.py     which dotenv files of a project set which variables
+    committed_examples.py  the values that git's example files have, which are no secrets
     defaults.py   the code and configuration that give a variable a default
     modes.py      the mode (test, production) that a command evidently runs in
     forms.py      whether a secret's line is a comment or a reference

@@ -47,6 +47,13 @@ def is_example(file: str) -> bool:
     return not _EXAMPLE_WORDS.isdisjoint(name.replace(".env-", ".").replace(".env_", ".").split("."))
 
 
+def is_dotenv_example(file: str) -> bool:
+    """Whether a path names the example of a dotenv file: ``.env.example``, ``example.env``, ``env.sample``."""
+    name = file.replace("\\", "/").rpartition("/")[2].lower()
+    dotted = re.sub(r"\A[._]?(?:dot)?env[._-]", ".env.", name)
+    return is_example(dotted) and is_dotenv_name(dotted)
+
+
 def is_backup_copy(file: str) -> bool:
     """Whether a file's name marks it as an old copy of another one, which no program reads."""
     return file not in _USUAL_NAMES and re.fullmatch(_COPY_PATTERN, file) is not None

@@ -1,0 +1,144 @@
+"""A line that equals the committed example is not a secret: `import` leaves it and names it."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from .workshop import DJANGO, NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write
+
+pytestmark = pytest.mark.external
+
+URL = "postgresql://postgres:postgres@localhost:5432/api"
+SAMPLE = f"DATABASE_URL={URL}\n"
+REAL = f"API_TOKEN={SECRET}\n"
+GITHUB_TOKEN = "ghp_" + "u8Kq2Zr7Lx9Vb3Nc6Kd1Wm5Tg4Hs0Jp2Ye7A"
+
+
+def commit_example(command, text=SAMPLE, name=".env.example"):
+    write(command, {name: text, ".gitignore": ".env\n.env.local\n.env.production\n"})
+    commit(command, name, ".gitignore")
+
+
+def list_declared(command, folder="."):
+    return read_manifest(command, folder)["dotenv"]["variables"]
+
+
+def run_later_commands(command):
+    """All that the commands of the second day print."""
+    results = [command(*line.split()) for line in ("check", "status", "run -- true", "setup")]
+    assert [done.status for done in results] == [0] * len(results), results
+    return "".join(done.err + done.out.decode() for done in results)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        ".env.sample",
+        ".env.template",
+        ".env.dist",
+        "example.env",
+        ".env.production.example",
+        "env.example",
+        "docker/.env_example",
+    ],
+)
+def test_every_usual_name_of_an_example_counts(command, name):
+    commit_example(command, name=name)
+    said = import_files(command, {".env": SAMPLE + REAL})
+    assert f"the committed {name} has the same value:\n  DATABASE_URL\n" in said
+    assert SAMPLE in read(command, ".env")
+    assert SECRET not in read(command, ".env")
+
+
+@pytest.mark.parametrize(
+    "line", [f'DATABASE_URL="{URL}"\n', f"export DATABASE_URL='{URL}'\r\n", f"DATABASE_URL={URL} # local\n"]
+)
+@pytest.mark.parametrize("example", [SAMPLE, f'# DATABASE_URL = "{URL}" # optional\r\n'])
+def test_the_spelling_of_the_line_does_not_matter(command, line, example):
+    commit_example(command, example)
+    assert "DATABASE_URL" in import_files(command, {".env": line + REAL}, ".env")
+    assert line in read(command, ".env")
+
+
+@pytest.mark.long
+def test_later_commands_and_a_colleague_are_not_asked_about_it(command):
+    samples = f'{SAMPLE}AI_MODEL="@cf/qwen/qwen3-30b-a3b-fp8"\nSESSION_SECRET={OTHER}\n# psql postgres://app:Tr0ub4dor9x@db/app\n'
+    commit_example(command, f"{samples}API_TOKEN=\n")
+    said = import_files(command, {".env": samples + REAL, "app.py": "import os\nos.environ['SESSION_SECRET']\n"})
+    assert "may be a real key for SESSION_SECRET, which" in said
+    assert run_env(command)["DATABASE_URL"] == URL
+    for _ in ("the author", "a colleague"):
+        said = run_later_commands(command)
+        assert not [word for word in ("DATABASE_URL", "AI_MODEL", "SESSION_SECRET", "warning") if word in said], said
+        (command.directory / ".env").unlink()
+        assert command("setup").status == 0
+
+
+def test_only_moves_it(command):
+    commit_example(command)
+    said = import_files(command, {".env": SAMPLE}, "--only", "DATABASE_URL")
+    assert "warning" not in said
+    assert URL not in read(command, ".env")
+    assert run_env(command)["DATABASE_URL"] == URL
+
+
+@pytest.mark.parametrize("options", [(), ("--dry-run",)])
+def test_an_import_that_moves_nothing_names_it(command, options):
+    commit_example(command)
+    said = import_files(command, {".env": SAMPLE}, *options)
+    assert "  DATABASE_URL\n" in said
+    assert "Nothing was changed." in said
+    (left,) = json.loads(command("import", "--json", *options).out)["left"]
+    assert (left["variable"], left["why"]) == ("DATABASE_URL", "the same as the committed example")
+
+
+@pytest.mark.parametrize("state", ["no git", "untracked", "edited"])
+def test_a_copy_of_the_real_file_keeps_no_key_in_plaintext(command, state):
+    if state != "no git":
+        commit_example(command, "API_TOKEN=\n", ".env.example" if state == "edited" else "README")
+    said = import_files(command, {".env": REAL, ".env.example": REAL})
+    assert ".env.example has the same value for API_TOKEN" in said
+    assert SECRET not in read(command, ".env")
+    write(command, {".env": REAL})
+    assert "API_TOKEN" in command("check").err
+    import_files(command, {})
+    assert SECRET not in read(command, ".env")
+
+
+def test_an_issued_token_in_the_example_is_reported_until_it_is_fixed(command):
+    commit_example(command, f"GH_TOKEN={GITHUB_TOKEN}\n")
+    said = import_files(command, {".env": f"GH_TOKEN={GITHUB_TOKEN}\n{REAL}"})
+    for text in (said, command("check").err, command("scan", ".").err):
+        assert ".env.example is committed with what may be a real key for GH_TOKEN" in text
+        assert GITHUB_TOKEN not in text
+
+
+def test_a_sample_that_a_later_line_overrides_is_no_stray_secret(command):
+    commit_example(command, "API_TOKEN=supersecret\n")
+    import_files(command, {".env": f"API_TOKEN=supersecret\n{REAL}"})
+    assert run_env(command)["API_TOKEN"] == SECRET
+
+
+def test_each_app_of_a_monorepo_is_compared_with_its_example(command):
+    write(command, {"package.json": '{"workspaces": ["apps/*"]}', "apps/api/package.json": "{}"})
+    commit_example(command, name="apps/api/.env.example")
+    said = import_files(command, {"apps/api/.env": SAMPLE + REAL})
+    assert "the committed apps/api/.env.example" in said
+    assert SAMPLE in read(command, "apps/api/.env")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("project", "file"),
+    [({}, ".env.local"), (NEXT, ".env.local"), ({}, ".env.production"), (DJANGO, ".env.production")],
+)
+def test_a_real_value_in_another_file_moves(command, project, file):
+    commit_example(command)
+    real = f"DATABASE_URL=postgres://app:{SECRET}@db.internal/app\n"
+    import_files(command, {**project, ".env": f"{SAMPLE}KEY_SECRET={OTHER}\n", file: real}, ".env", file)
+    assert SECRET not in read(command, file)
+    assert (SECRET in str(run_env(command))) is (file == ".env.local")
+    said = run_later_commands(command)
+    assert "warning" not in said, said
