@@ -151,7 +151,7 @@ class Findings:
         searched: the number of targets that were searched, by place.
         bytes: the number of bytes that were searched.
         searching: the current targets, in words.
-        masked_inputs: see `ScanReport`.
+        masked_inputs, keys_in_examples: see `ScanReport`.
         is_named: whether the user has named the current targets.
     """
 
@@ -165,6 +165,7 @@ class Findings:
         self.accepted_values: list[str] = []
         self.searching = ""
         self.masked_inputs: list[str] = []
+        self.keys_in_examples: dict[str, list[str]] = {}
         self.is_named = True
         self._known = set(known)
         self._times: Counter[str] = Counter()

@@ -66,6 +66,18 @@ class PushedObjects(NamedTuple):
     objects: Sequence[str]
     there: Sequence[str] = ()
 
+    @property
+    def revisions(self) -> bytes:
+        """The standard input of ``git rev-list --stdin``, which lists what is pushed."""
+        return "".join([f"{name}\n" for name in self.objects] + [f"^{name}\n" for name in self.there]).encode()
+
+    @property
+    def exclusions(self) -> tuple[str, ...]:
+        """The arguments of ``git rev-list`` that exclude the remote's other branches."""
+        if _GLOB & set(self.remote):
+            return ()
+        return ("--not", f"--remotes={self.remote}" if self.remote else "--remotes")
+
 
 GitChanges = StagedFiles | CommitMessage | PushedObjects
 
@@ -128,13 +140,8 @@ def search_stage(
             target = ScanTarget("message", "commit message")
             yield from scanner.stream(FileLocator(target), io.BytesIO(text[: cut.start()] if cut else text).readinto)
             findings.searched["message"] += 1
-        case PushedObjects(remote, objects, remote_commits):
+        case PushedObjects(_, objects):
             findings.searching = "the pushed commits"
-            wanted = "".join([f"{name}\n" for name in objects] + [f"^{name}\n" for name in remote_commits]).encode()
-            if remote and _GLOB & set(remote):
-                known: tuple[str, ...] = ()
-            else:
-                known = ("--not", f"--remotes={remote}" if remote else "--remotes")
             if objects:
                 repository = RepositorySearch(None, scanner, findings, archives, rules(*objects))
-                yield from repository.search_listed(wanted, known)
+                yield from repository.search_listed(stage.revisions, stage.exclusions)

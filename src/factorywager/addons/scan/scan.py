@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
@@ -32,6 +32,7 @@ from .other_values import OtherValues
 from .places import known_places
 from .program_output import read_git_output
 from .repository import RepositorySearch
+from .samples import drop_samples, find_keys_in_examples, list_worktree_roots
 from .scanner import Scanner
 from .searcher import Searcher
 from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, SkippedEntry, gather_values
@@ -67,6 +68,7 @@ class Scope(NamedTuple):
         earlier: whether to search for all previous versions; if not, for those that may still be valid and are at hand.
         match_name: whether a pattern of ``only`` or ``excepted`` means an entry.
         add_others: adds what to search for besides the store's values; called only if there is something to search.
+        allow_samples: whether to drop the findings of values that a committed example has; see `samples`.
     """
 
     paths: Sequence[str] = ()
@@ -87,6 +89,7 @@ class Scope(NamedTuple):
     earlier: bool = False
     match_name: Callable[[str, Ref], bool] = lambda pattern, ref: fnmatchcase(ref.name, pattern)
     add_others: Callable[[Scope, OtherValues], Flow[None]] | None = None
+    allow_samples: bool = False
 
     @property
     def begins(self) -> list[str]:
@@ -110,6 +113,7 @@ class ScanReport(NamedTuple):
         earlier: the number of entries that may have had values that were not.
         needs_values: whether nothing is known if no value was searched for.
         variables: see `OtherValues`.
+        keys_in_examples: the variables of each committed example that look real, and are not in the store.
     """
 
     findings: list[Finding]
@@ -129,6 +133,7 @@ class ScanReport(NamedTuple):
     earlier: int = 0
     needs_values: bool = True
     variables: Mapping[Ref, str] = {}
+    keys_in_examples: Mapping[str, Sequence[str]] = {}
 
     @property
     def is_clean(self) -> bool:
@@ -222,7 +227,7 @@ def scan_with_key(
         for source in gathered.unsearched:
             findings.fail(*source)
         locked = yield from run_in_slices(
-            _search(scope, gathered, fingerprints, findings, has_key=key_id is not None),
+            _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
             lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
         )
     finally:
@@ -245,6 +250,7 @@ def scan_with_key(
         gathered.earlier,
         needs_values=not scope.unknown,
         variables=others.variables,
+        keys_in_examples=findings.keys_in_examples,
     )
 
 
@@ -254,7 +260,13 @@ def _empty_report(key_id: str | None, seconds: float) -> ScanReport:
 
 
 def _search(
-    scope: Scope, gathered: SearchValues, fingerprints: Fingerprints, findings: Findings, *, has_key: bool
+    scope: Scope,
+    gathered: SearchValues,
+    fingerprints: Fingerprints,
+    findings: Findings,
+    project_refs: Collection[Ref],
+    *,
+    has_key: bool,
 ) -> Steps[bool]:
     """Search everything in scope, and wipe the values at the end.
 
@@ -272,10 +284,13 @@ def _search(
             scanner = Scanner(searcher, gathered.values, fingerprints, findings, detector, earlier, has_key=has_key)
             try:
                 yield
+                repositories = []
                 if scope.stage is not None:
                     yield from search_stage(scope.stage, scanner, findings, scope.exclude, fwignore=scope.fwignore)
                 else:
-                    yield from _search_places(scope, scanner, findings)
+                    repositories = yield from _search_places(scope, scanner, findings)
+                if scope.allow_samples:
+                    gathered.left_out.extend((yield from _check_examples(scope, scanner, repositories, project_refs)))
                 findings.found = add_exposure(findings.found)
                 findings.masked_inputs = yield from mask_names(scanner, findings, [*scope.begins, *scope.exclude])
             finally:
@@ -293,7 +308,23 @@ def _detector() -> SecretDetector:
     return SecretDetector()
 
 
-def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[None]:
+def _check_examples(
+    scope: Scope, scanner: Scanner, repositories: Sequence[str], project_refs: Collection[Ref]
+) -> Steps[list[SkippedEntry]]:
+    """Drop the findings of sample values, and note the keys in examples that nothing else reports."""
+    findings = scanner.findings
+    enclosing = [os.path.join(top, ".git") for top in list_worktree_roots(scope.paths)]
+    git_directories = list(dict.fromkeys(map(os.path.realpath, [*enclosing, *repositories])))
+    dropped = yield from drop_samples(scanner, scope.stage, git_directories, project_refs)
+    if scope.baseline is None:
+        findings.keys_in_examples = yield from find_keys_in_examples(
+            scope.paths, findings.found, scope.exclude, fwignore=scope.fwignore
+        )
+    return dropped
+
+
+def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[list[str]]:
+    """Return the git directories in the scope's paths."""
     rule_files = [name for name, followed in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore)) if followed]
     archives = ArchiveSearch(scanner, findings, scope.bounds) if "archive" in scope.places else None
     files = FileSearch(scanner, findings, scope.limits, ExclusionRules(scope.exclude, rule_files, findings), archives)
@@ -328,6 +359,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
         findings.searching = "the systemd journal"
         yield from search_journal(scanner, findings, scope.limits.since)
         _fail_if_unsearched("journal", scope, findings)
+    return sorted(named_repositories)
 
 
 def _is_available(place: str, scope: Scope, findings: Findings) -> bool:

@@ -259,6 +259,14 @@ class Scanner:
         identity = self._identity(finding.fingerprint, finding.kind, f"{path}{mark}{member}", stored)
         return self.findings.is_accepted(identity)
 
+    def list_stored_values(self) -> dict[str, StoredValue]:
+        """The stored values that were found so far, by fingerprint."""
+        return {fingerprint: self._values[number] for number, (fingerprint, _) in self._known.items()}
+
+    def find_fingerprints(self, data: bytes) -> set[str]:
+        """The fingerprints of the stored values that a text has, in any encoding. Reports nothing."""
+        return {self._known_value(hit.value_index)[0] for hit in self._searcher.search(data)}
+
     def _identity(self, fingerprint: str, kind: str, where: str, stored: int | None) -> str:
         if stored is not None and not self._has_key:
             refs, _, modified, _, _, members, *_ = self._values[stored]

@@ -39,6 +39,9 @@ TOO_LARGE: Final = "too large to search for what is within it"
 PROTECTED: Final = "protected"
 FROM_COMMAND: Final = "comes from a command"
 FORGOTTEN: Final = "has leaked, was replaced, and is not kept"
+SAMPLE: Final = "in a committed example"
+KEY_IN_EXAMPLE: Final = "in a committed example, but may be real"
+DEFAULT_PASSWORD: Final = "a default password"  # noqa: S105 - a reason
 
 MIN_VALUE_LENGTH: Final = 6  # characters; shorter values occur everywhere by chance
 
@@ -80,7 +83,7 @@ class SkippedEntry(NamedTuple):
 
     Attributes:
         why: ``too short``, ``an ordinary word``, ``configuration``, ``not asked for``, ``excepted``, ``cannot be
-            read: …``, ``protected``, or `FORGOTTEN`.
+            read: …``, ``protected``, or `FORGOTTEN`; or why its copies are not reported, such as `SAMPLE`.
         member: of the value; an empty text for the whole.
         is_replaced: whether this is about a previous version only.
         is_secret: whether copies of a secret may remain unnoticed.

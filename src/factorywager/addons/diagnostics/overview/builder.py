@@ -313,7 +313,7 @@ class OverviewBuilder:
             return add_projects(found, directories, self.subject.operations, Settings.current(), opened)
 
         with ExitStack() as opened:
-            scope = Scope(self.subject.paths, service=self.subject.service, add_others=add_others)
+            scope = Scope(self.subject.paths, service=self.subject.service, add_others=add_others, allow_samples=True)
             report = yield from scan(self.subject.operations, scope)
         self._add(report=report)
         self.overview = add_plaintext_copies(self.overview, [finding_document(finding) for finding in report.findings])

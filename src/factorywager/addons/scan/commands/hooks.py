@@ -15,7 +15,7 @@ from ....system.files.descriptor import FileErrors, read_into
 from ....system.files.reading import FileKind, read_user_file_flow
 from .. import git_changes, hook
 from ..document import describe_places
-from .report import state_outcome, warn_of_unsearched
+from .report import state_outcome, warn_of_keys_in_examples, warn_of_unsearched
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -40,6 +40,7 @@ FORWARDED_OPTIONS: Final = (
 )
 
 _MAX_INPUT_SIZE: Final = 16 << 20  # bytes of a message, or of a list of refs
+_ACCEPT: Final = "If a value is not a secret, list its file in .fwignore, and commit that too."
 _HINT: Final = "pass the commit message file, as git does for a commit-msg hook"
 _MESSAGE: Final = FileKind("a commit message", _MAX_INPUT_SIZE, FileErrors(hints={NotFoundError: _HINT}), _HINT)
 
@@ -121,17 +122,18 @@ def advise_next_step(stage: str) -> str:
     if stage == "pre-push":
         return (
             "The push was rejected. Remove the values from the commits that have them, with `git commit --amend` or "
-            "`git rebase -i`, and push again."
+            f"`git rebase -i`, and push again. {_ACCEPT}"
         )
     return (
         "The commit was rejected. Remove the values from these files and `git add` them again, or unstage them with "
-        "`git reset -- FILE`. For a .env file, run `fw import`."
+        f"`git reset -- FILE`. For a .env file, run `fw import`. {_ACCEPT}"
     )
 
 
 def summarize(session: Session, report: ScanReport) -> str | None:
     """One line, since it is printed before every commit."""
     warn_of_unsearched(session, report)
+    warn_of_keys_in_examples(session, report)
     if report.searched and report.has_no_secrets:
         session.output.warning(
             "nothing was checked because there are no secrets to search for; run `fw list --all` to see what is stored"

@@ -17,11 +17,14 @@ from ..exposure import Exposure
 from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
 from ..stored_values import (
     CONFIGURATION_ONLY,
+    DEFAULT_PASSWORD,
     FORGOTTEN,
     FROM_COMMAND,
+    KEY_IN_EXAMPLE,
     MIN_VALUE_LENGTH,
     ORDINARY,
     PROTECTED,
+    SAMPLE,
     TOO_SHORT,
     UNREADABLE,
     SkippedEntry,
@@ -132,6 +135,8 @@ def list_notes(
     if not (advice or is_accepted) and any(each.refs and each.target.place == "file" for each in report.findings):
         advice = ["Remove the values from these files. For a .env file, run `fw import`."]
     yield from advice
+    yield from _describe_samples(session, report)
+    warn_of_keys_in_examples(session, report)
     _warn_of_secrets(session, report)
     warn_of_unsearched(session, report)
     warned = {each.path for each in report.unsearched}
@@ -143,6 +148,33 @@ def list_notes(
     yield from map(_describe_skipped, gaps[:_MAX_GAPS])
     if blocked := list(dict.fromkeys(each.path for each in skipped if each.why == BLOCKED_BY_MACOS)):
         yield f"Not searched: {join_first(blocked, _MAX_NAMED)} ({BLOCKED_BY_MACOS})"
+
+
+def _describe_samples(session: Session, report: ScanReport) -> Iterator[str]:
+    """Name the secrets whose copies are not reported, in case one is real."""
+    if names := _list_skipped(session, report, SAMPLE):
+        yield f"Not reported, because a committed example has the same value: {names}. If one is real, rotate it."
+    if names := _list_skipped(session, report, DEFAULT_PASSWORD):
+        yield f"Not reported, because the value is a well-known default password: {names}."
+
+
+def warn_of_keys_in_examples(session: Session, report: ScanReport) -> None:
+    """Warn of the values in committed examples that look real, and are no findings."""
+    if names := _list_skipped(session, report, KEY_IN_EXAMPLE):
+        session.output.warning(
+            f"a committed example already has the value of {names}, which may be a real key; run `fw scan .` to see "
+            "where, and rotate it if it is real"
+        )
+    for path, variables in report.keys_in_examples.items():
+        session.output.warning(
+            f"{path} is committed with what may be a real key for {join_first(variables, _MAX_NAMED)}; rotate it if "
+            "it is real, or else list the file in .fwignore"
+        )
+
+
+def _list_skipped(session: Session, report: ScanReport, why: str) -> str:
+    labels = dict.fromkeys(_label_entry(session, report, left.ref) for left in report.left_out if left.why == why)
+    return join_first(list(labels), _MAX_NAMED) if labels else ""
 
 
 def warn_of_unsearched(session: Session, report: ScanReport) -> None:

@@ -3,7 +3,8 @@
 Searches for the actual values in your store and in the sources of the scanned projects, such as a team file. It finds
 encoded forms such as base64, and never prints a value. Previous versions are included until they are revoked. Without
 PATHS, it searches the current directory, shell histories, logs, editor backups, the trash and, on Linux, running
-processes and the systemd journal. Only `--write-baseline` writes to the store.
+processes and the systemd journal. Only `--write-baseline` writes to the store. A sample value that the committed
+`.env.example` has is named, but is not a finding.
 
 In the results, KIND is the encoding of the copy (`plain` if it has none). EXPOSURE is the type of place, followed by
 `all users` if every user of this machine can read it, or `pushed` if it is on a git remote.
@@ -145,10 +146,12 @@ def run(session: Session, options: Options) -> Result[Scanned]:
     if options.write_baseline is not None:
         session.run(baseline.check_write(options.write_baseline))  # before anything is searched
     known = session.run(baseline.read(options.baseline)) if options.baseline is not None else None
-    wanted = build_scope(session, options)._replace(baseline=known, fwignore=not options.no_fwignore)
+    wanted = build_scope(session, options)._replace(
+        baseline=known, fwignore=not options.no_fwignore, allow_samples=not options.only
+    )
     if options.hook is not None or options.staged:
         stage = scan_hooks.read_stage(session, options)
-        wanted = wanted._replace(paths=(), stage=stage, staged=stage is None)
+        wanted = wanted._replace(paths=(), stage=stage, staged=stage is None, allow_samples=True)
     search = scan if options.write_baseline is None else scan_for_baseline
     with line.make_scan_progress(session.output) as on_progress:
         report = session.run(search(session.get_cached(open_main_store), wanted, on_progress))

@@ -1,0 +1,199 @@
+"""Drop the findings of sample values: those that a committed example file has, such as ``.env.example``.
+
+=====================================  ==============================  ===========================================
+where the example has the value        plain sample                    value that may be real
+=====================================  ==============================  ===========================================
+in the last commit, for a scan         dropped                         reported
+the same, for a commit                 dropped                         dropped, with a warning
+on the remote, for a push              dropped                         dropped, with a warning
+in its first version, which is pushed  dropped                         reported
+in a change to commit or push          dropped if a default password   reported
+=====================================  ==============================  ===========================================
+
+An issuer's token is dropped only in example files. A default password of another project is always dropped.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...detection.samples import has_issued_token, is_default_password
+from ...errors import PlatformError
+from ...flow.time_slices import Steps
+from ...project.dotenv.committed_examples import (
+    LIST_TREE,
+    READ_BLOBS,
+    CommittedExamples,
+    format_blob_names,
+    may_be_real,
+    parse_blobs,
+    parse_example_blobs,
+)
+from ...project.dotenv.file_names import is_dotenv_example
+from ...project.location import is_within
+from ...system.repositories import find_worktree_root
+from .exclusions import CommittedRules
+from .finding import Findings
+from .git_changes import PushedObjects, StagedFiles
+from .git_objects import parse_additions
+from .program_output import read_git_output
+from .stored_values import DEFAULT_PASSWORD, KEY_IN_EXAMPLE, SAMPLE, SkippedEntry
+
+if TYPE_CHECKING:
+    from ...model import Ref
+    from .finding import Finding
+    from .git_changes import GitChanges
+    from .scanner import Scanner
+
+_MAX_BASES: Final = 20  # commits of the remote whose examples are read; a push has one, and one more for each merge
+_LIST_ADDED: Final = ("log", "--root", "--raw", "--no-abbrev", "--no-renames", "--no-relative", "--format=%H")
+
+
+class ExampleValues(NamedTuple):
+    """The fingerprints of the stored values that example files have.
+
+    Attributes:
+        public: those in the last commit, or for a push, on the remote.
+        original: those that a pushed example had from its start.
+        added: those in the examples that are being committed or pushed.
+    """
+
+    public: Collection[str]
+    original: Collection[str] = ()
+    added: Collection[str] = ()
+
+
+def drop_samples(
+    scanner: Scanner, stage: GitChanges | None, repositories: Sequence[str], project_refs: Collection[Ref]
+) -> Steps[list[SkippedEntry]]:
+    """Remove the findings of sample values, and return their entries.
+
+    Args:
+        repositories: the git directories whose examples count, if there is no stage.
+        project_refs: the entries of the scanned projects.
+    """
+    findings = scanner.findings
+    if not any(finding.refs for finding in findings.found):
+        return []
+    examples = yield from _find_example_values(scanner, stage, repositories)
+    values = scanner.list_stored_values()
+    kept = []
+    dropped: dict[SkippedEntry, None] = {}
+    for finding in findings.found:
+        why = None
+        if finding.refs:
+            with values[finding.fingerprint].value.bytes as view:
+                text = view.tobytes().decode("utf-8", "replace").strip()
+            why = _explain_sample(finding, text, examples, project_refs, is_change=stage is not None)
+        if why is None:
+            kept.append(finding)
+            continue
+        for ref, member, _ in finding.list_entries():
+            dropped[SkippedEntry(ref, why, member, finding.is_replaced)] = None
+    findings.found = kept
+    return list(dropped)
+
+
+def find_keys_in_examples(
+    paths: Sequence[str], found: Sequence[Finding], exclude: Sequence[str], *, fwignore: bool
+) -> Steps[dict[str, list[str]]]:
+    """The variables that may be real keys, for each committed example below these paths that has no finding.
+
+    `import` leaves such values, so the store does not have them.
+    """
+    keys = {}
+    reported = {os.path.realpath(finding.target.path) for finding in found}
+    for top in list_worktree_roots(paths):
+        repository = os.path.join(top, ".git")
+        blobs = yield from _list_examples("HEAD", repository)
+        contents = yield from _read_blobs(blobs.values(), repository)
+        output = partial(read_git_output, repository=repository)
+        rules = CommittedRules(("HEAD",), output, Findings(), exclude, fwignore=fwignore)
+        for name, blob in blobs.items():
+            path = os.path.normpath(os.path.join(top, name))
+            if path in reported or not any(is_within(path, os.path.realpath(each)) for each in paths):
+                continue
+            variables = CommittedExamples({name: contents.get(blob, b"")}).list_possible_keys()
+            if variables and not (yield from rules.find_excluders([name])):
+                keys[os.path.relpath(path)] = variables
+    return keys
+
+
+def list_worktree_roots(paths: Iterable[str]) -> list[str]:
+    """The top folders of the repositories that these paths are in."""
+    roots = (find_worktree_root(os.path.realpath(path)) for path in paths if os.path.exists(path))
+    return list(dict.fromkeys(filter(None, roots)))
+
+
+def _explain_sample(
+    finding: Finding, text: str, examples: ExampleValues, project_refs: Collection[Ref], *, is_change: bool
+) -> str | None:
+    """Why a finding is dropped; ``None`` if it is reported."""
+    fingerprint = finding.fingerprint
+    if (fingerprint in examples.public or fingerprint in examples.original) and not may_be_real(text):
+        return SAMPLE
+    if is_default_password(text):
+        is_own = any(ref in project_refs for ref in finding.refs)
+        return DEFAULT_PASSWORD if fingerprint in examples.added or not is_own else None
+    if not is_change or fingerprint not in examples.public:
+        return None
+    path = finding.target.path.removeprefix(".:")  # a pushed file's path follows its repository
+    return KEY_IN_EXAMPLE if is_dotenv_example(path) or not has_issued_token(text) else None
+
+
+def _find_example_values(
+    scanner: Scanner, stage: GitChanges | None, repositories: Sequence[str]
+) -> Steps[ExampleValues]:
+    if isinstance(stage, PushedObjects):
+        return (yield from _find_pushed_values(scanner, stage))
+    public: set[str] = set()
+    for repository in repositories if stage is None else [None]:
+        blobs = yield from _list_examples("HEAD", repository)
+        public |= yield from _search_blobs(scanner, blobs.values(), repository)
+    staged = stage.objects if isinstance(stage, StagedFiles) else {}
+    added = yield from _search_blobs(scanner, [blob for path, blob in staged.items() if is_dotenv_example(path)])
+    return ExampleValues(public, added=added)
+
+
+def _find_pushed_values(scanner: Scanner, push: PushedObjects) -> Steps[ExampleValues]:
+    revisions = ("--ignore-missing", "--stdin", *push.exclusions)
+    commits = yield from _read_git("rev-list", "--boundary", *revisions, stdin=push.revisions)
+    bases = [line[1:] for line in commits.decode().split() if line.startswith("-")]
+    public: list[tuple[str, str]] = []
+    for base in bases[:_MAX_BASES]:
+        public += (yield from _list_examples(base)).items()
+    changes = {}
+    for status in "AM":
+        log = yield from _read_git(*_LIST_ADDED, f"--diff-filter={status}", *revisions, stdin=push.revisions)
+        additions = parse_additions(os.fsdecode(log).split("\n"))
+        changes[status] = [each.name for each in additions if is_dotenv_example(each.path)]
+    return ExampleValues(
+        (yield from _search_blobs(scanner, [blob for _, blob in public])),
+        (yield from _search_blobs(scanner, changes["A"])),
+        (yield from _search_blobs(scanner, changes["M"])),
+    )
+
+
+def _list_examples(commit: str, repository: str | None = None) -> Steps[dict[str, str]]:
+    return parse_example_blobs((yield from _read_git(*LIST_TREE, commit, repository=repository)))
+
+
+def _read_blobs(blobs: Iterable[str], repository: str | None) -> Steps[dict[str, bytes]]:
+    names = format_blob_names(blobs)
+    return parse_blobs((yield from _read_git(*READ_BLOBS, repository=repository, stdin=names))) if names else {}
+
+
+def _search_blobs(scanner: Scanner, blobs: Iterable[str], repository: str | None = None) -> Steps[set[str]]:
+    contents = yield from _read_blobs(blobs, repository)
+    return {fingerprint for raw in contents.values() for fingerprint in scanner.find_fingerprints(raw)}
+
+
+def _read_git(*arguments: str, repository: str | None = None, stdin: bytes | None = None) -> Steps[bytes]:
+    """Git's output; empty if it fails, as it does before the first commit. No finding is dropped then."""
+    try:
+        return (yield from read_git_output(*arguments, repository=repository, stdin=stdin))
+    except PlatformError:
+        return b""

@@ -1,0 +1,132 @@
+"""A value that the committed example has blocks nothing, but a secret that enters the example does."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from .hooked_repository import VALUE, Repository
+
+pytestmark = pytest.mark.external
+
+URL = "postgresql://shop:shopdevpass@localhost:5432/api"
+RANDOM = "k3Jd8sLq0Zx7Vb2Nm5Tg"
+GITHUB_TOKEN = "ghp_" + "u8Kq2Zr7Lx9Vb3Nc6Kd1Wm5Tg4Hs0Jp2Ye7A"
+
+
+@pytest.fixture
+def project(repository: Repository) -> Repository:
+    """A repository that is the current directory, and has a remote without commits."""
+    repository.command.directory = repository.directory
+    repository.write(".gitignore", ".env\n")
+    assert repository.git("init --quiet --bare ../remote.git").status == 0
+    assert repository.git("remote add origin ../remote.git").status == 0
+    return repository
+
+
+def store(project: Repository, value: str) -> None:
+    project.write(".env", f"DB_SECRET={value}\n")
+    assert project.command("import", "--only", "DB_SECRET").status == 0
+
+
+def commit_example(project: Repository, text: str) -> None:
+    project.write(".env.example", text)
+    assert project.commit().status == 0
+
+
+def check_commit(project: Repository, name: str, text: str):
+    project.write(name, text)
+    assert project.git("add --all").status == 0
+    return project.command("scan", "--hook", "pre-commit")
+
+
+def check_push(project: Repository):
+    return project.command("scan", "--hook", "pre-push", "origin")
+
+
+@pytest.mark.long
+def test_git_commits_and_pushes_a_stored_sample(project):
+    commit_example(project, f"DB_SECRET={URL}\n")
+    store(project, URL)
+    assert project.install().status == 0
+    for flag in ("A", "B"):  # the first push, and a later one
+        project.write(".env.example", f"DB_SECRET={URL}\n{flag}=1\n")
+        project.write("compose.yaml", f"POSTGRES_PASSWORD: shopdevpass # {flag}\n")
+        assert project.commit().status == 0
+        assert project.git("push --quiet origin main").status == 0
+
+
+def test_a_scan_names_a_sample_without_reporting_a_leak(project):
+    commit_example(project, f'DB_SECRET="{URL}"\n')
+    store(project, URL)
+    for path in (".", ".env.example"):
+        done = project.command("scan", path)
+        assert done.status == 0
+        assert "a committed example has the same value: DB_SECRET" in done.err
+    document = json.loads(project.command("scan", ".", "--json").out)
+    assert {each["why"] for each in document["left_out"]} == {"in a committed example"}
+    assert project.command("scan", ".", "--only", "DB_SECRET").status == 20
+    assert project.command("audit", "prove", ".", "--json").status == 20
+
+
+@pytest.mark.parametrize("value", [RANDOM, "correct-horse-battery"])
+@pytest.mark.parametrize("is_pushed", [True, False])
+def test_a_secret_that_is_added_to_the_example_is_blocked(project, value, is_pushed):
+    commit_example(project, "DB_SECRET=\n")
+    if is_pushed:
+        assert project.git("push --quiet origin main").status == 0
+    store(project, value)
+    rejected = check_commit(project, ".env.example", f"DB_SECRET={value}\n")
+    assert project.commit().status == 0
+    for done in (rejected, check_push(project)):
+        assert done.status == 20
+        assert ".fwignore" in done.err
+
+
+def test_a_key_in_a_new_example_is_not_pushed(project):
+    commit_example(project, f"DB_SECRET={RANDOM}\n")
+    store(project, RANDOM)
+    assert check_push(project).status == 20
+
+
+@pytest.mark.parametrize("value", [RANDOM, GITHUB_TOKEN])
+def test_a_key_that_slipped_in_earlier_blocks_no_edit_and_is_still_reported(project, value):
+    commit_example(project, f"DB_SECRET={value}\n")
+    assert project.git("push --quiet origin main").status == 0
+    store(project, value)
+    committed = check_commit(project, ".env.example", f"DB_SECRET={value}\nFLAG=1\n")
+    assert project.commit().status == 0
+    for done in (committed, check_push(project)):
+        assert done.status == 0
+        assert "DB_SECRET, which may be a real key" in done.err
+    done = project.command("scan", ".")
+    assert done.status == 20
+    assert "DB_SECRET may have leaked" in done.err
+    assert check_commit(project, "app.py", value).status == (20 if value == GITHUB_TOKEN else 0)
+
+
+def test_a_sample_hides_no_other_secret(project):
+    commit_example(project, f"DB_SECRET={URL}\n")
+    store(project, URL)
+    assert check_commit(project, ".env.example", f"DB_SECRET={URL}\nOTHER={VALUE}\n").status == 20
+
+
+def test_a_default_password_can_enter_the_first_example(project):
+    store(project, "minioadmin")
+    assert check_commit(project, "compose.yaml", "minioadmin").status == 20
+    assert check_commit(project, ".env.example", "DB_SECRET=minioadmin\n").status == 0
+
+
+@pytest.mark.parametrize("value", ["minioadmin", "rootpassword", "secret123", "postgres://app:postgres@db:5432/app"])
+def test_another_projects_default_password_blocks_nothing(project, value):
+    assert project.command("set", "s3-password", "--service", "local.other", stdin=value.encode()).status == 0
+    assert check_commit(project, "compose.yaml", value).status == 0
+
+
+def test_a_key_that_only_the_example_has_is_named_unless_it_is_ignored(project):
+    commit_example(project, f"APP_SECRET={RANDOM}\nDB_SECRET={URL}\n")
+    assert "may be a real key for APP_SECRET;" in project.command("scan", ".").err
+    project.write(".fwignore", ".env.example\n")
+    assert project.commit().status == 0
+    assert "APP_SECRET" not in project.command("scan", ".").err
