@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.parts import require_package
+
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "src").rglob("*.py"))
 INSTALLED = ROOT / "tests/harness/peers/compose"  # packages of others
@@ -22,6 +24,7 @@ LONGEST_NAME = 70  # characters; beyond, a name is a sentence, and its assertion
 
 
 def _run(*argv: str) -> None:
+    require_package(argv[0])
     done = subprocess.run(
         [sys.executable, "-m", *argv], cwd=ROOT, capture_output=True, text=True, timeout=280, check=False
     )
@@ -46,6 +49,7 @@ def test_mypy_finds_nothing(platform: str) -> None:
 
 @pytest.mark.external
 def test_dependencies_point_downwards() -> None:
+    require_package("importlinter")
     code = "import sys; from importlinter.cli import lint_imports_command as run; run()"
     done = subprocess.run(
         [sys.executable, "-c", code, "--no-cache"], cwd=ROOT, capture_output=True, text=True, timeout=120, check=False

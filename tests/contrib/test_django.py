@@ -10,6 +10,7 @@ from subprocess import CompletedProcess
 import pytest
 
 from factorywager.blocking import Secrets
+from harness.parts import require_package
 
 Run = Callable[..., CompletedProcess[str]]
 
@@ -73,6 +74,7 @@ def project(tmp_path: Path) -> Path:
 @pytest.fixture
 def django(run: Run, project: Path) -> Run:
     """Runs a program of that project."""
+    require_package("django")
 
     def django(*argv: str, **env: str) -> CompletedProcess[str]:
         path = os.pathsep.join(filter(None, [str(project), os.environ.get("PYTHONPATH")]))

@@ -13,6 +13,7 @@ import pytest
 from factorywager.contrib.dotenv import dotenv_values, find_dotenv, load_dotenv
 from factorywager.errors import ArgumentValueError, NotFoundError
 from factorywager.testing import IsolatedSecrets
+from harness.parts import require_package
 
 FILE = "PLAIN=one\nSINGLE='a $PLAIN'\nBOTH=${PLAIN}/two\nALONE\nEMPTY=\nTOKEN=fw://com.example.shop/token\n"
 
@@ -61,6 +62,7 @@ def test_what_the_environment_has_is_not_looked_for(
 @pytest.mark.external
 def test_a_reference_that_flask_has_set_is_followed(file: Path, run, isolated_secrets: IsolatedSecrets) -> None:
     """It reads the same file before it imports the application, as editors, Pipenv and uvicorn's --env-file do."""
+    require_package("flask")
     isolated_secrets.children().set("com.example.shop", "token", "made up")
     (file.parent / "app.py").write_text(
         "import os\nfrom flask import Flask\nfrom factorywager.contrib.dotenv import load_dotenv\n"

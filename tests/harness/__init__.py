@@ -5,7 +5,7 @@
     command_line.CommandLine  runs `fw` with the test's own home and store; the `command` fixture
     terminal.at_terminal      runs `fw` on a terminal, to answer its prompts
     caller.Caller             calls the blocking and the asyncio library alike; the `open_secrets` fixture
-    parts.require             finds a real program, or skips the test
+    parts.require             finds a real program, or skips the test; `require_package` for a child's import
     process.eventually        waits until a condition holds
     forks.fork                runs a function in a child that may be killed; `status_of` waits for it
     plugin.repeats.often      scales a number of repetitions by `--share`

@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+_NEEDS_PACKAGE = "needs {}: install the `test` extra"
+
 # program: where it comes from
 _PACKAGES = {
     "dbus-daemon": "the Debian package `dbus`",
@@ -108,6 +110,12 @@ def require(*programs: str) -> list[str]:
     return [_find(program) for program in programs]
 
 
+def require_package(package: str) -> None:
+    """Skip the test if a child process could not import this package. An import by the test itself needs no call."""
+    if importlib.util.find_spec(package) is None:
+        pytest.skip(_NEEDS_PACKAGE.format(package))
+
+
 def require_from_conda(program: str) -> str:
     """The path of a program that `.ci/prepare` installs from conda-forge; skips the test if it is missing."""
     path = Path(__file__).parent / "peers/conda/bin" / program
@@ -140,7 +148,7 @@ def describe_missing_package(error: BaseException | None) -> str | None:
     # A test may have hidden the package through sys.modules, and a wrong name within a package is a mistake.
     if package in sys.modules or package in sys.stdlib_module_names or importlib.util.find_spec(package):
         return None
-    return f"needs {package}: install the `test` extra"
+    return _NEEDS_PACKAGE.format(package)
 
 
 def _describe_missing_program(error: BaseException) -> str | None:

@@ -12,7 +12,7 @@ import pytest
 from factorywager.project.needs.env_reads.env_read import is_ambient_variable
 from factorywager.project.needs.env_reads.languages import find_reader
 from harness.command_line import CommandLine
-from harness.parts import require
+from harness.parts import require, require_package
 
 PYTHON = '''\
 """os.environ["IN_A_DOCSTRING"]"""
@@ -404,6 +404,7 @@ _GIVEN = {
 
 @pytest.mark.external
 def test_names_that_pydantic_composes(tmp_path: Path) -> None:
+    require_package("pydantic_settings")
     uses = _uses("x.py", _NESTED)
     assert uses.keys() == _GIVEN.keys()
     assert [name for name, (_, optional) in uses.items() if not optional] == ["APP_DB__HOST", "exact_Name"]
