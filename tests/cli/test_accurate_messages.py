@@ -46,7 +46,7 @@ def test_a_setting_in_a_dotenv_file_is_recognized(imported: CommandLine) -> None
 
 
 def test_export_prints_settings_as_its_help_says(imported: CommandLine) -> None:
-    assert imported("export").out == b"export PORT='3000'\n"
+    assert imported("export", "--format", "dotenv").out == b"PORT=3000\n"
     assert b"PORT" in imported("export", "--secrets").out
     for form in ("json", "dotenv"):
         assert b"PORT" in imported("export", "--secrets", "--format", form).out

@@ -131,6 +131,9 @@ SETTINGS: Final = (
     DEBUG,
 )
 
+# Those that decide which stores and team files a command can read.
+SOURCE_SETTINGS: Final = (STORE, SOCKET, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE, TEAM_IDENTITY_FILE, REASON)
+
 
 class Settings:
     """The settings in effect for one program or command.

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import FactoryWagerError
 from ..model.digests import blake2b
 from ..model.home import state_directory
-from ..model.settings import DELIVERED_VARIABLE, STORE, is_behind_broker
+from ..model.settings import DELIVERED_VARIABLE, SOURCE_SETTINGS, STORE, is_behind_broker
 from ..system.files.private import make_private_directory, read_private
 
 if TYPE_CHECKING:
@@ -30,7 +30,10 @@ EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE
 KIND_DECLARED, KIND_SETTING, KIND_EXPLICIT = "d", "s", "g"
 
 VariableOrigin = tuple[str, str, str, int]
-"""A variable's kind, its project's service, the result of `describe_choice`, and the time in ms (0 for now)."""
+"""A variable's kind, its project's service, the result of `describe_choice` or `describe_step`, and the time in ms (0
+for now)."""
+
+STEP_PREFIX: Final = "step="
 
 _VERSION: Final = "1"  # a record of another version is ignored
 _KEY_SIZE: Final = 32  # bytes
@@ -78,6 +81,16 @@ def describe_choice(manifest: Manifest, settings: Settings, modes: Collection[st
     store, origin = settings.find(STORE)
     profiles = [each for each in (*manifest.profiles, *sorted(modes)) if each != "default"]
     return ",".join([*profiles, f"store={store}"] if origin == "flag" else profiles)
+
+
+def describe_step(manifest: Manifest, settings: Settings) -> str:
+    """Return the choice of a step of a CI job: ``step=PROFILES/HASH``.
+
+    The hash is of the settings that reach the values.  A job's log shows the record, so it has no store's address.
+    """
+    sources = "\0".join(settings.find(each)[0] or "" for each in SOURCE_SETTINGS)
+    digest = _hash(find_key(create=True) or b"", b"", os.fsencode(sources))
+    return f"{STEP_PREFIX}{','.join(manifest.profiles)}/{digest}"
 
 
 def encode_delivery_record(

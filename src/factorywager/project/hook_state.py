@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from ..errors import UnavailableError
@@ -87,10 +87,10 @@ class HookState(NamedTuple):
 
     Attributes:
         root: the project's directory; empty for none.
-        digest: a hash of its manifests, and the time of the stores' last change.
+        digest: a hash of its manifests and of the selected profile and store, and the time of the stores' last change.
         hashes: of the values that were set, by variable.
-        sealed: the former values of these variables, encrypted; empty for none, ``None`` if they are not known, as in
-            the states of earlier versions.
+        sealed: the former values of the variables that were loaded in this project, encrypted; empty for none, ``None``
+            if they are not known, as in the states of earlier versions.
     """
 
     root: str = ""
@@ -135,11 +135,16 @@ class HookState(NamedTuple):
             return {}
         return values
 
-    def describe_changes(self, before: HookState) -> list[str]:
-        """The messages for the shell about changes; none for a value that is loaded again unchanged."""
+    def describe_changes(self, before: HookState, kept: Collection[str]) -> list[str]:
+        """The messages for the shell about changes; none for a value that is loaded again unchanged.
+
+        Args:
+            kept: the project's variables that keep a value that the user has set.
+        """
         loaded = [name for name, each in self.hashes.items() if before.hashes.get(name) != each]
-        unloaded = [name for name in before.hashes if name not in self.hashes]
-        changes = (("loaded", loaded), ("unloaded", unloaded))
+        unloaded = [name for name in before.hashes if name not in self.hashes and name not in kept]
+        is_news = bool(loaded or unloaded) or not before.hashes.keys().isdisjoint(kept)
+        changes = (("loaded", loaded), ("unloaded", unloaded), ("kept your own", kept if is_news else ()))
         return [f"factorywager: {verb} {', '.join(names)}" for verb, names in changes if names]
 
 

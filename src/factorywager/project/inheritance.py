@@ -2,6 +2,9 @@
 
 There are two exceptions, both within one project.  What the user chose for the outer command (a profile, a store, an
 env file or a reference) still applies.  And a value that cannot be read again, such as a protected one, is reused.
+
+The steps of a CI job are not nested, so each selects its own profile.  A step that has the same profile, but not the
+earlier step's store or key, takes the exported values for its own.
 """
 
 from __future__ import annotations
@@ -20,8 +23,10 @@ from .delivery_record import (
     KIND_DECLARED,
     KIND_EXPLICIT,
     KIND_SETTING,
+    STEP_PREFIX,
     VariableOrigin,
     describe_choice,
+    describe_step,
     encode_delivery_record,
     find_key,
     read_delivery_record,
@@ -72,14 +77,23 @@ class InheritedEnvironment:
         self.reusable: dict[str, VariableOrigin] = {}
         settings = settings or Settings.current()
         current = "" if project is None else describe_choice(project.manifest, settings)
-        for name, origin in read_delivery_record(self.caller_variables).items():
+        record = read_delivery_record(self.caller_variables)
+        step = ""
+        if project is not None and any(choice.startswith(STEP_PREFIX) for _, _, choice, _ in record.values()):
+            step = describe_step(project.manifest, settings)
+        for name, origin in record.items():
             kind, service, choice, _ = self.origins.setdefault(name, origin)
             is_related = project is not None and _is_related(project, name, service)
-            if is_related and (kind == KIND_EXPLICIT or (choice and not (current or settings.profiles))):
+            if choice.startswith(STEP_PREFIX):
+                still_applies = choice != step and choice.rpartition("/")[0] == step.rpartition("/")[0]
+            else:
+                still_applies = bool(choice) and not (current or settings.profiles)
+            if is_related and (kind == KIND_EXPLICIT or still_applies):
                 continue
             del self.caller_variables[name]
             self.replaceable.add(name)
-            if (is_related and choice == current) or (kind == KIND_EXPLICIT and not service):
+            is_same_choice = choice == (step if choice.startswith(STEP_PREFIX) else current)
+            if (is_related and is_same_choice) or (kind == KIND_EXPLICIT and not service):
                 self.reusable[name] = origin
 
     def list_replaced(self, resolver: Resolver) -> list[str]:
@@ -152,6 +166,7 @@ def build_record_variables(
     settings: Collection[str] = (),
     modes: Collection[str] = (),
     timestamp: int = 0,
+    step: str = "",
 ) -> dict[str, str]:
     """Return the record, and ``WSLENV``, for this process's environment with these values; call it before adding them.
 
@@ -159,6 +174,7 @@ def build_record_variables(
         resolver: of their project, if they have one.
         settings, modes: those of the variables that are settings; see `DotenvDelivery.modes`.
         timestamp: see `VariableOrigin`.
+        step: the result of `describe_step`, if the values are for the later steps of a CI job.
     """
     before = InheritedEnvironment(os.environ) if resolver is None else resolver.inheritance
     service, choice = ("", "") if resolver is None else (resolver.manifest.service, resolver.describe_choice(modes))
@@ -168,7 +184,7 @@ def build_record_variables(
             origins[name] = (
                 KIND_SETTING if name in settings else KIND_DECLARED if service else KIND_EXPLICIT,
                 service,
-                choice,
+                step or choice,
                 timestamp,
             )
     variables = {

@@ -78,14 +78,15 @@ def read_local_values(resolver: Resolver, names: Sequence[str], key: Fingerprint
             else:
                 fingerprints[name] = _ENCRYPTED + key.compute_for_value(each.value)
         wipe_outcomes(stored)
-    origins = yield from _find_origins(resolver, outcomes)
+    origins = yield from find_origins(resolver, outcomes)
     return {
         name: LocalValue(each, origins[name], None if origins[name] == "dotenv" else fingerprints.get(name))
         for name, each in outcomes.items()
     }
 
 
-def _find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
+def find_origins(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, ValueOrigin]]:
+    """Return the origin of each of these resolved variables; see `LocalValue`."""
     inputs = {name: _list_secret_inputs(resolver, name) for name in outcomes}
     names = {each for group in inputs.values() for each in group}
     inventory = yield from take_inventory(resolver, names, everywhere=False, callers_first=False)

@@ -27,6 +27,7 @@ class VariableSelection:
 
     Attributes:
         declared, settings: the selected variables of each kind.
+        is_complete: whether neither ``--scope`` nor ``--only`` was given.
 
     Raises:
         ArgumentValueError: there is no such scope or variable.
@@ -35,7 +36,8 @@ class VariableSelection:
     def __init__(
         self, resolver: Resolver, scope: str | None, only: Sequence[str], excluded_names: Sequence[str]
     ) -> None:
-        self._resolver, self._only = resolver, only
+        self.resolver, self._only = resolver, only
+        self.is_complete = scope is None and not only
         known = resolver.list_settings()
         named, excluded = ([name for name in names if name not in known] for names in (only, excluded_names))
         declared = list_deliverable(resolver.manifest, "run", scope, named, excluded)
@@ -44,10 +46,12 @@ class VariableSelection:
             name for name in known if (name in only if only else scope is None) and name not in excluded_names
         ]
 
-    def read_settings(self, warn: Callable[[str], None], *, unlock: bool = True) -> Flow[dict[str, ValueOutcome]]:
+    def read_settings(
+        self, warn: Callable[[str], None], *, unlock: bool = True, callers_first: bool = False
+    ) -> Flow[dict[str, ValueOutcome]]:
         """Return the outcomes of the settings, and warn of each one that has to be skipped."""
-        for layout in () if self._only else self._resolver.dotenv.layouts:
-            base, known = layout.resolve_path(".env"), {*self._resolver.list_settings(), *layout.table.variables}
+        for layout in () if self._only else self.resolver.dotenv.layouts:
+            base, known = layout.resolve_path(".env"), {*self.resolver.list_settings(), *layout.table.variables}
             file = None if ".env" in layout.table.files else layout.read_file(base)
             if file is not None and (skipped := [name for name in file.lines if name not in known]):
                 relative_path = os.path.relpath(base)
@@ -60,9 +64,10 @@ class VariableSelection:
         from ..project.dotenv.settings import is_restricted
         from ..project.dotenv.values import collect_dependencies
 
-        resolver, found = self._resolver, {}
+        resolver, found = self.resolver, {}
         hidden = resolver.manifest.declarations.keys() - {*self.declared}
-        for name, each in (yield from resolver.read_settings(self.settings, unlock=unlock)).items():
+        outcomes = yield from resolver.read_settings(self.settings, unlock=unlock, callers_first=callers_first)
+        for name, each in outcomes.items():
             if not self._only and hidden & collect_dependencies(resolver.dotenv.settings[name], [name]):
                 warn(f"skipped {name}, which is built from an excluded variable")
             elif each.value is None and (unlock or not each.is_protected):

@@ -135,6 +135,14 @@ def test_the_scan_finds_a_secret_in_the_history(laptop: CommandLine, team: bool,
     assert _run_job(laptop, team=team)["Scan for leaked secrets"].status == 20
 
 
+@pytest.mark.parametrize(("content", "status"), [("nothing", 0), (TOKEN, 20)], ids=["clean", "leaked"])
+def test_the_scan_needs_no_key_for_an_unused_team_file(laptop: CommandLine, content: str, status: int) -> None:
+    _share_with_ci(laptop, team=False)
+    _run_on_laptop(laptop, f"fw team init alice && fw team push API_TOKEN && echo {content} > notes.txt && {_COMMIT}")
+    done = _run_job(laptop, team=False)["Scan for leaked secrets"]
+    assert done.status == status, done.err
+
+
 def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     *_, (name, done) = _run_job(laptop, team=False).items()
     assert (name, done.status != 0) == ("Load secrets", True)

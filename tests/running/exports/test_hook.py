@@ -89,8 +89,9 @@ def _run(shell: str, command: CommandLine, script: str, *, status: int = 0) -> t
     return done.stdout.splitlines(), done.stderr
 
 
-def _set(shell: str, text: str) -> str:
-    return {"fish": f"set -gx A {text}", "nushell": f"$env.A = '{text}'"}.get(shell, f"export A={text}")
+def _set(shell: str, text: str, name: str = "A") -> str:
+    lines = {"fish": f"set -gx {name} {text}", "nushell": f"$env.{name} = '{text}'"}
+    return lines.get(shell, f"export {name}={text}")
 
 
 @pytest.mark.long
@@ -218,6 +219,35 @@ def test_what_the_user_changes_meanwhile_is_his(shell: str, command: CommandLine
 cd ..; prompt; show
 """
     assert _run(shell, command, script)[0] == ["A=mine B=unset"]
+
+
+@pytest.mark.long
+def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
+    shell: str, command: CommandLine, project: Path
+) -> None:
+    (project / "factorywager.toml").write_text(_FILE + "[profiles.production]\n")
+    assert command("set", "--service", "com.example.p/production", "a", stdin=b"live").status == 0
+    assert command.shell("cd work/p; factorywager allow; factorywager allow --profile production").status == 0
+    production, default = (_set(shell, name, "FACTORYWAGER_PROFILE") for name in ("production", "default"))
+    script = f"""{_set(shell, "before")}; cd work/p; prompt
+{production}; prompt; show
+{_set(shell, "misspelled", "FACTORYWAGER_PROFILE")}; prompt; show
+{default}; prompt; show
+{_set(shell, "mine")}; {production}; prompt; show
+{_set(shell, "misspelled", "FACTORYWAGER_PROFILE")}; prompt
+{default}; prompt; show
+cd ..; prompt; show
+"""
+    shown, errors = _run(shell, command, script)
+    assert shown == [f"A={value} B=unset" for value in ("live", "before", _VALUE, "mine", "mine", "mine")]
+    assert "factorywager: kept your own A" in errors
+
+
+@pytest.mark.long
+def test_another_store_is_read_at_the_next_prompt(command: CommandLine, project: Path) -> None:
+    script = "cd work/p; FW allow; prompt\n"
+    script += "for name in memory vault misspelled; do export FACTORYWAGER_STORE=$name; prompt; show; done"
+    assert _run("bash", command, script)[0] == [f"A={value} B=unset" for value in ("unset", _VALUE, "unset")]
 
 
 def test_a_mistake_in_the_file_is_reported_once_and_breaks_no_prompt(

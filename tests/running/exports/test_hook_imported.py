@@ -10,7 +10,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.parts import require
-from migration.importing.workshop import OTHER, SECRET, find_reference, import_files, read, write
+from migration.importing.workshop import OTHER, SECRET, commit, find_reference, import_files, read, write
 
 pytestmark = pytest.mark.external
 
@@ -87,6 +87,41 @@ def test_one_command_covers_the_apps_of_a_monorepo(command: CommandLine) -> None
     import_files(command, files, *files)
     assert "web" in command("allow", "--shell").err
     assert _run_shell(command, "bash", f"{_SHOW}cd web; {_SHOW}").stdout.splitlines() == [f"{SECRET}/"] * 2
+
+
+@pytest.mark.long
+def test_the_users_variables_survive_a_new_secret(command: CommandLine) -> None:
+    import_files(command, {".env": f"API_TOKEN={SECRET}\nPORT=3000\nSITE=localhost:${{PORT}}\n"})
+    command("allow", "--shell")
+    script = "prompt; export API_TOKEN=mine PORT=1; printf made-up | FW set MAIL_TOKEN --quiet\n"
+    done = _run_shell(command, "bash", f"{script}{_SHOW}echo $MAIL_TOKEN $SITE; cd /; {_SHOW}")
+    assert done.stdout.splitlines() == ["mine/1", "made-up localhost:1", "mine/1"]
+
+
+@pytest.mark.long
+def test_a_misspelled_store_unloads_the_values(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f"{_SHOW}export FACTORYWAGER_STORE=misspelled; {_SHOW}")
+    assert (done.stdout.splitlines(), "misspelled" in done.stderr) == ([f"{SECRET}/3000", "/"], True)
+
+
+@pytest.mark.long
+def test_a_quiet_hook_prints_nothing(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    command("allow", "--shell")
+    done = _run_shell(command, "bash", f'eval "$(FW hook bash --quiet)"; {_SHOW}cd /; {_SHOW}')
+    assert (done.stdout.splitlines(), done.stderr) == ([f"{SECRET}/3000", "/"], "")
+
+
+@pytest.mark.long
+def test_a_new_worktree_says_once_why_nothing_is_loaded(command: CommandLine) -> None:
+    import_files(command, _FILES)
+    commit(command, "factorywager.toml")
+    command("allow", "--shell")
+    _run(command, "git", "worktree", "add", "-q", "other")
+    done = _run_shell(command, "bash", "cd other; prompt; cd /; prompt; cd -; prompt")
+    assert done.stderr.count("`fw allow --shell`") == 1
 
 
 @pytest.mark.long

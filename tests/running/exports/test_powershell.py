@@ -107,6 +107,20 @@ def test_values_load_and_unload_under_strict_settings(start: Start) -> None:
     assert shell.type("$Error.Count").text == "0\n"
 
 
+def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
+    start: Start, command: CommandLine, project: Path
+) -> None:
+    (project / "factorywager.toml").write_text(_MANIFEST + "[profiles.production]\n")
+    assert command("set", "--service", "com.example.p/production", "a", stdin=b"live").status == 0
+    assert command.shell("cd p; factorywager allow; factorywager allow --profile production").status == 0
+    shell = start(_STRICT + _HOOK)
+    shell.type("cd p")
+    shell.type("$env:FACTORYWAGER_PROFILE = 'production'")
+    assert _read_variable(shell) == "live"
+    shell.type("$env:A = 'mine'; $env:FACTORYWAGER_PROFILE = $null")
+    assert _read_variable(shell) == "mine"
+
+
 def test_reloading_the_profile_keeps_the_previous_value(start: Start) -> None:
     shell = start(_STRICT + _HOOK)
     shell.type("$env:A = 'before'; cd p")

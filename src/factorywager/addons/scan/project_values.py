@@ -139,7 +139,9 @@ def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, r
         reason = describe_failure(error)
         if error.is_protected or _is_out_of_reach(inventory, place, error):
             reason = PROTECTED if error.is_protected else f"{UNREADABLE}: {reason}"
-            found.left_out.append(SkippedEntry(ref, reason, is_secret=True))
+            # such as a CI job that gets its values from the environment: it has no other ones that it could leak
+            is_unneeded = _is_outsider(error) and not (place.is_used and place.is_selected and _is_required(place))
+            found.left_out.append(SkippedEntry(ref, reason, is_secret=not is_unneeded))
         else:
             name = place.description if place.source is None else f"the source {place.source.name}"
             found.failures.append((ref, UnsearchedPath(name, reason)))
@@ -166,7 +168,14 @@ def _read_secret(inventory: Inventory, place: ValueLocation) -> Flow[Secret | No
 def _is_out_of_reach(inventory: Inventory, place: ValueLocation, error: FactoryWagerError) -> bool:
     """Return whether a user can work without this place, so that its failure must not stop their commits."""
     first = inventory.resolvers[0]
-    is_outsider = isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")
     is_other_profile = not set(place.resolver.manifest.profiles) <= set(first.manifest.profiles)
     is_single = place.declaration.foreign_entry is not None
-    return is_outsider or is_other_profile or is_single or first.operations.name == FORWARDED_STORE
+    return _is_outsider(error) or is_other_profile or is_single or first.operations.name == FORWARDED_STORE
+
+
+def _is_required(place: ValueLocation) -> bool:
+    return place.resolver.manifest.requires(place.declaration)
+
+
+def _is_outsider(error: FactoryWagerError) -> bool:
+    return isinstance(error, AccessDeniedError | NotFoundError) and "`fw team add`" in (error.hint or "")

@@ -160,11 +160,12 @@ class DotenvDelivery:
             environment = self._request.environment
             self.variables["TOX_OVERRIDE"] = pass_through_tox(self._tox_folders, self.variables, environment)
 
-    def read_settings(self, secrets: Mapping[str, str]) -> dict[str, str]:
+    def read_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str] | None = None) -> dict[str, str]:
         """The settings that neither the caller nor another dotenv file sets, so that no loader could disagree.
 
         Args:
             secrets: the values that the program gets.
+            kept: the caller's variables that win even without ``callers_first``.
         """
         dotenv, request = self._resolver.dotenv, self._request
         if not any(
@@ -173,7 +174,7 @@ class DotenvDelivery:
             return {}
         from .settings import expand_settings, is_restricted
 
-        environment = request.environment if request.callers_first else {}
+        environment = request.environment if request.callers_first else kept or {}
         settings = {
             name: layout
             for name, layout in dotenv.settings.items()

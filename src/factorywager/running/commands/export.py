@@ -7,7 +7,8 @@ Secrets are printed only with `--secrets`, and to a terminal only with `--force`
 just the settings, such as PORT: those that `fw import` left in .env, and those declared with `secret = false`.
 `--output` writes to a new private file instead. `--unset` prints the commands that remove the variables.
 
-With `--secrets`, the shell formats set what `fw run` would, so they skip variables that your dotenv loader decides on.
+The shell and CI formats skip settings that you have set yourself. With `--secrets`, the shell formats and `github` also
+skip variables that your dotenv loader decides on, as `fw run` does. They replace the variables of an earlier export.
 
 `--format github` masks the secrets in the GitHub Actions log, then appends the variables to the GITHUB_ENV file.
 `--format systemd-creds` encrypts the values for this machine and prints them as part of a systemd unit file.
@@ -19,7 +20,8 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ...cli.options import ScopedOptions, flag, option, parse_output_path, repeated
@@ -28,12 +30,16 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...flow import Deadline
-from ...project.delivery_record import EXTENDED_VARIABLES
+from ...model.settings import PROFILE
+from ...project.delivery_record import EXTENDED_VARIABLES, describe_step
+from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...project.outcome import reveal_and_wipe
+from ..export_environment import list_callers_settings, list_earlier_variables
 from ..exports import logins
 from ..exports.managers import MANAGER_FORMATS
 from ..exports.registry import EXPORTS
 from ..exports.reserved_names import describe_reserved, select_reserved
+from ..redirection import reject_redirection_to_input
 from ..selection import VariableSelection
 from .export_file import write_output
 
@@ -41,9 +47,11 @@ if TYPE_CHECKING:
     from ...project.dotenv.delivery import DotenvDelivery
     from ...project.manifest.compiled import Manifest
     from ...project.outcome import ValueOutcome
+    from ...project.resolver import Resolver
     from .documents import ExportedAll
 
 _GITHUB = "github"
+_GITLAB = "gitlab"
 _SYSTEMD = "systemd-creds"
 _FIXED_TIME = 1 << 50  # the time in the record, in ms: the same values must give the same output
 _PROJECT_FORMATS = (*EXPORTS, _GITHUB, _SYSTEMD)
@@ -79,8 +87,10 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         )
     if options.output is not None and options.json:
         raise ArgumentValueError("--output cannot be used with --json", hint="use --format json")
-    selection = VariableSelection(current.resolver(session), options.scope, options.only, options.besides)
-    values, text, notes = (_unset if options.unset else _export)(session, options, selection)
+    with closing(_open_resolver(session)) as resolver:
+        reject_redirection_to_input(resolver, "-o {} --force")
+        selection = VariableSelection(resolver, options.scope, options.only, options.besides)
+        values, text, notes = (_unset if options.unset else _export)(session, options, selection)
     if options.output is not None and options.format != _GITHUB:
         write_output(options, text)
         text, notes = "", [f"wrote {options.output}", *notes]
@@ -88,17 +98,40 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
     return Result(document, text=text.removesuffix("\n") if text else None, note=notes)
 
 
+def _open_resolver(session: Session) -> Resolver:
+    """Return a resolver for which no value of a profile that an outer command has selected is the caller's."""
+    resolver = current.create_resolver(session, current.project(session))
+    if resolver.is_nested and not session.settings.profiles:
+        choices = {choice for _, _, choice, _ in resolver.inheritance.origins.values()}
+        if any(choice and not choice.startswith("store=") for choice in choices):
+            from ...project.inheritance import InheritedEnvironment
+
+            settings = session.settings.under(profile=DEFAULT_PROFILE)
+            resolver.inheritance = InheritedEnvironment(os.environ, resolver.project, settings)
+    return resolver
+
+
 def _export(session: Session, options: Options, selection: VariableSelection) -> tuple[dict[str, str], str, list[str]]:
     """The variables, their text in the chosen format, and notes for the user."""
-    manifest = current.project(session).manifest
+    resolver = selection.resolver
+    manifest = resolver.manifest
     session.allow_protected()
-    delivery = _begin_delivery(session, options, selection)
+    keeps_settings = _sets_environment(options) or (options.format == _GITLAB and not options.json)
+    kept = list_callers_settings(resolver, selection) if keeps_settings else []
+    earlier = []
+    if _sets_environment(options):
+        earlier = list_earlier_variables(resolver, selection, with_secrets=options.secrets)
+        earlier = [name for name in earlier if name not in options.besides]
+    delivery = _begin_delivery(session, options, selection, earlier)
     chosen = _resolve_declared(session, options, selection, delivery)
     is_login = any(each.name == options.format for each in logins.EXPORTS)  # these hold only URLs
     if delivery is None and (options.only or not is_login):
-        chosen |= session.run(selection.read_settings(session.output.warning, unlock=_may_print_secrets(options)))
+        unlock = _may_print_secrets(options)
+        chosen |= session.run(
+            selection.read_settings(session.output.warning, unlock=unlock, callers_first=keeps_settings)
+        )
     secret = [name for name, each in chosen.items() if each.declaration.secret]
-    notes = []
+    notes = [f"skipped {', '.join(kept)}, which your environment sets"] if kept else []
     if not options.secrets:
         chosen = {name: outcome for name, outcome in chosen.items() if name not in secret}
         if secret:
@@ -108,44 +141,101 @@ def _export(session: Session, options: Options, selection: VariableSelection) ->
         raise ArgumentValueError(
             "this would print secrets to the terminal", hint="redirect the output, or add --force to print them anyway"
         )
+    _warn_of_inherited(session, resolver, chosen)
     if options.format == _SYSTEMD:
         return {}, _format_systemd_creds(chosen, Deadline(options.timeout)), notes
     # a file has no value for a variable
     values = reveal_and_wipe({name: each for name, each in chosen.items() if each.declaration.file is None})
     if delivery is not None:
-        from ...formats.classification import find_suspicion
-
-        session.run(delivery.compute_variables(values))
-        secret += [
-            name for name, value in delivery.variables.items() if value and name not in (*values, *EXTENDED_VARIABLES)
-        ]
-        settings = {name: text for name, text in delivery.read_settings(values).items() if name in selection.settings}
-        secret += [name for name, text in settings.items() if find_suspicion(name, text)]
-        delivered = {**delivery.variables, **settings}
-        if withheld := [name for name in (*values, *selection.settings) if name not in delivered]:
-            notes.append(
-                f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export one"
-            )
-        values = delivered
+        values = _deliver_imported(session, selection, delivery, values, kept, secret, notes)
+    values = {name: value for name, value in values.items() if name not in kept}
     if not (notes or values):
         notes.append(explain_empty_export(manifest))
+    if keeps_settings:
+        _warn_of_replaced_secrets(session, resolver, values)
+    stale = [name for name in earlier if name not in values]
     if options.format == _GITHUB:
-        if rejected := select_reserved(_GITHUB, values):
-            session.output.warning(describe_reserved(rejected, "the GitHub Actions runner"))
-            values = {name: value for name, value in values.items() if name not in rejected}
-        return {}, _export_to_github(options, values, [name for name in secret if name in values]), notes
+        return {}, _export_to_github(session, options, selection, values, secret, stale), notes
     export_format = EXPORTS[options.format]
     supported, warnings = export_format.select_supported(values)
     for remark in warnings:
         session.output.warning(remark)
-    if delivery is not None and options.output is None:  # it goes to this very shell
-        from ...project.inheritance import build_record_variables
+    if export_format.unset is None or options.json:
+        return values, export_format.write(supported), notes
+    supported |= _build_record(selection, supported, modes=delivery.modes if delivery else ())
+    reserved = select_reserved(options.format, stale)
+    removals = export_format.unset(name for name in stale if name not in reserved)
+    return values, removals + export_format.write(supported), notes
 
-        resolver = current.resolver(session)
-        supported |= build_record_variables(
-            supported, resolver, selection.settings, delivery.modes, timestamp=_FIXED_TIME
+
+def _deliver_imported(
+    session: Session,
+    selection: VariableSelection,
+    delivery: DotenvDelivery,
+    values: Mapping[str, str],
+    kept: Collection[str],
+    secret: list[str],
+    notes: list[str],
+) -> dict[str, str]:
+    """Return the variables that `run` would set for these declared values; adds to ``secret`` and ``notes``."""
+    from ...formats.classification import find_suspicion
+
+    session.run(delivery.compute_variables(values))
+    secret += [
+        name for name, value in delivery.variables.items() if value and name not in (*values, *EXTENDED_VARIABLES)
+    ]
+    settings = delivery.read_settings(values, {name: os.environ[name] for name in kept})
+    settings = {name: text for name, text in settings.items() if name in selection.settings}
+    secret += [name for name, text in settings.items() if find_suspicion(name, text)]
+    delivered = {**delivery.variables, **settings}
+    if withheld := [name for name in (*values, *selection.settings) if name not in (*delivered, *kept)]:
+        notes.append(f"skipped {', '.join(withheld)}, which your dotenv loader sets; use `--only NAME` to export one")
+    return delivered
+
+
+def _sets_environment(options: Options) -> bool:
+    """Whether the output changes this command's own environment, in a shell or in the later steps of a job."""
+    is_shell = options.format in EXPORTS and EXPORTS[options.format].unset is not None
+    return options.format == _GITHUB or (is_shell and not options.json)
+
+
+def _build_record(
+    selection: VariableSelection, values: Mapping[str, str], *, modes: Collection[str] = (), step: str = ""
+) -> dict[str, str]:
+    """Return the variables by which a later `fw` tells these values from the caller's, if it could choose others."""
+    resolver = selection.resolver
+    has_profiles = any(profile != DEFAULT_PROFILE for profile in resolver.project.profiles)
+    if not values or not (resolver.manifest.dotenvs or resolver.manifest.members or has_profiles):
+        return {}
+    from ...project.inheritance import build_record_variables
+
+    return build_record_variables(values, resolver, selection.settings, modes, _FIXED_TIME, step)
+
+
+def _warn_of_inherited(session: Session, resolver: Resolver, chosen: Mapping[str, ValueOutcome]) -> None:
+    """Name the secrets for which the selected profile has only another profile's value."""
+    manifest = resolver.manifest
+    secrets = {name: each for name, each in chosen.items() if each.declaration.secret and name in manifest.declarations}
+    if len(manifest.profiles) == 1 or not secrets:
+        return
+    from ...project.local_values import find_origins
+
+    origins = session.run(find_origins(resolver, secrets))
+    if inherited := [name for name, origin in origins.items() if origin == "inherited"]:
+        profile = manifest.profiles[-1]
+        session.output.warning(
+            f"{profile} has no value of its own for {', '.join(inherited)}, so the inherited one is exported; "
+            f"run `fw set NAME --profile {profile}` to store one"
         )
-    return values, export_format.write(supported), notes
+
+
+def _warn_of_replaced_secrets(session: Session, resolver: Resolver, values: Mapping[str, str]) -> None:
+    """Name the secrets for which `run` would use the caller's value."""
+    replaced = [name for name, value in values.items() if resolver.dotenv.read_caller_value(name) not in (None, value)]
+    if replaced:
+        session.output.warning(
+            f"the export replaces your own value of {', '.join(replaced)}; use `--except NAME` to keep it"
+        )
 
 
 def _may_print_secrets(options: Options) -> bool:
@@ -160,20 +250,23 @@ def explain_empty_export(manifest: Manifest) -> str:
     return "factorywager.toml declares no variables; run `fw project add NAME` to declare one"
 
 
-def _begin_delivery(session: Session, options: Options, selection: VariableSelection) -> DotenvDelivery | None:
+def _begin_delivery(
+    session: Session, options: Options, selection: VariableSelection, earlier: Collection[str]
+) -> DotenvDelivery | None:
     """For a shell or a CI job, imported secrets are delivered as `run` does it: a loader will run there."""
-    resolver, only = current.resolver(session), options.only
+    resolver, only = selection.resolver, options.only
     manifest = resolver.manifest
-    is_environment = options.format == _GITHUB or (options.format in EXPORTS and EXPORTS[options.format].unset)
-    if not (manifest.dotenvs or manifest.members) or not is_environment or not options.secrets or options.json:
+    if not (manifest.dotenvs or manifest.members) or not _sets_environment(options) or not options.secrets:
         return None
     from ...project.dotenv.delivery import DeliveryRequest, DotenvDelivery, make_name_filter
 
     may_deliver = make_name_filter(
         manifest, selection.declared, only, options.besides, is_scoped=options.scope is not None
     )
+    # A job cannot unset a variable, so its loader cannot decide on one that an earlier step has set.
+    requested = (*only, *earlier) if options.format == _GITHUB else only
     request = DeliveryRequest(
-        resolver.environment, session.output.warning, requested=only, may_deliver=may_deliver, callers_first=False
+        resolver.environment, session.output.warning, requested=requested, may_deliver=may_deliver, callers_first=False
     )
     return DotenvDelivery(resolver, request._replace(advise=request.warn, mention=request.warn, may_edit=True))
 
@@ -187,7 +280,7 @@ def _resolve_declared(
         NotFoundError, CorruptError: values are missing or not valid.
         FactoryWagerError: the error of a source.
     """
-    resolver, unlock = current.resolver(session), _may_print_secrets(options)
+    resolver, unlock = selection.resolver, _may_print_secrets(options)
     layouts = resolver.dotenv.layouts if resolver.manifest.dotenvs and delivery is None and not options.only else ()
     if names := [line.name for layout in layouts for line in resolver.dotenv.list_undeclared(layout)]:
         session.output.warning(f"skipped {', '.join(names)}: not declared in the manifest; run `fw import`")
@@ -238,12 +331,32 @@ def _format_systemd_creds(chosen: Mapping[str, ValueOutcome], deadline: Deadline
     return build_drop_in(values, deadline)
 
 
-def _export_to_github(options: Options, values: Mapping[str, str], secret: list[str]) -> str:
-    """Append to the job's file of variables; returns the commands that mask, which the runner reads from the output."""
+def _export_to_github(
+    session: Session,
+    options: Options,
+    selection: VariableSelection,
+    values: Mapping[str, str],
+    secret: Collection[str],
+    stale: Collection[str],
+) -> str:
+    """Append to the job's file of variables; returns the commands that mask, which the runner reads from the output.
+
+    Args:
+        stale: the variables of an earlier step that must lose their values.
+    """
     from ...system.files.writing import append
     from ..exports import github
 
-    text = github.format_variables(values, f"fw-{os.urandom(16).hex()}")
+    if rejected := select_reserved(_GITHUB, values):
+        session.output.warning(describe_reserved(rejected, "the GitHub Actions runner"))
+    variables = {name: value for name, value in values.items() if name not in rejected}
+    if emptied := [name for name in stale if os.environ[name]]:
+        session.output.warning(
+            f"set {', '.join(emptied)} from an earlier step to an empty value, because a job cannot unset a variable"
+        )
+    variables |= dict.fromkeys(stale, "")
+    variables |= _build_record(selection, variables, step=describe_step(selection.resolver.manifest, session.settings))
+    text = github.format_variables(variables, f"fw-{os.urandom(16).hex()}")
     if options.output is not None:
         write_output(options, text)
     elif path := os.environ.get("GITHUB_ENV"):
@@ -252,4 +365,9 @@ def _export_to_github(options: Options, values: Mapping[str, str], secret: list[
         raise ArgumentValueError(
             "GITHUB_ENV is not set", hint="use --format github only in a step of a GitHub Actions job"
         )
-    return github.format_masks({name: values[name] for name in secret})
+    if len(selection.resolver.manifest.profiles) > 1 and session.settings.find(PROFILE)[1] == "flag":
+        session.output.note(
+            "later `fw` commands use their own profile; to select this one for all of them, set "
+            f"{PROFILE.variable} in the job's `env`"
+        )
+    return github.format_masks({name: variables[name] for name in secret if name in variables})

@@ -15,8 +15,9 @@ fw hook nushell | save -f ($nu.user-autoload-dirs.0 | path join factorywager.nu)
 
 Then run `fw allow --shell` in each project whose variables you want in your shell. After a plain `fw allow`, the hook
 loads only those declared with `deliver = "shell"`. When you leave the directory, it restores their previous values,
-even in a subshell started inside the project. It loads nothing under `fw agent run`, and it never prompts, so it
-skips protected secrets.
+even in a subshell started inside the project. A variable that you export inside the project keeps your value. The hook
+follows FACTORYWAGER_PROFILE. It loads nothing under `fw agent run`, and it never prompts, so it skips protected
+secrets. With `--quiet`, it prints no messages.
 
 In PowerShell, the hook also removes the built-in alias `fw` (Format-Wide), which would otherwise hide this command.
 """
@@ -34,19 +35,22 @@ from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
-from ...model.settings import HOOK_STATE, is_behind_broker
+from ...model.settings import HOOK_STATE, OFFLINE, PROFILE, SOURCE_SETTINGS, is_behind_broker
 from ...model.wsl import build_wslenv
+from ...project.dotenv.modes import MODE_NAMES
 from ..exports.hooks import HOOKS, WatchedFiles, build_hook_script
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
+    from ...project.hook_state import HookState
     from ...project.project import Project
     from ...project.resolver import Resolver
     from .documents import HookScript
 
 Shell = Literal["bash", "zsh", "fish", "nushell", "powershell", "direnv"]
 
+_SELECTING_VARIABLES: Final = (*(each.variable for each in (PROFILE, OFFLINE, *SOURCE_SETTINGS)), *MODE_NAMES)
 _LIKELY_NEW_FILES: Final = (".env.local", ".env.test", ".env.test.local", ".env.testing", "conftest.py")
 
 
@@ -61,7 +65,7 @@ def run(session: Session, options: Options) -> Result[HookScript]:
         text, notes = _update(session, options.shell, loads=not options.unload)
         text += HOOKS[options.shell].end
     else:
-        text, notes = build_hook_script(options.shell, locate_program()), []
+        text, notes = build_hook_script(options.shell, locate_program(), _SELECTING_VARIABLES, quiet=options.quiet), []
     return Result(
         lambda: {"shell": options.shell, "script": text}, text=text.removesuffix("\n") if text else None, note=notes
     )
@@ -74,11 +78,10 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         encrypt_former_values,
         ensure_changes_file,
         hash_value,
-        list_oversized,
         load_hook_key,
         write_shell_stamp,
     )
-    from ...project.location import get_current_directory, may_have_project
+    from ...project.location import get_current_directory, is_within, may_have_project
     from ...system.files.store_changes import list_keyring_directories
 
     hook = HOOKS[shell]
@@ -100,38 +103,87 @@ def _update(session: Session, shell: str, *, loads: bool) -> tuple[str, list[str
         if project is not None and project.root == state.root:
             return watch, notes
         project = None
+    loaded = state.list_still_set(os.environ, key)
     digest = ""
     if project is not None:  # the files' contents, and their last change
         existing = [path for path in _list_sources(session, project) if os.path.exists(path)]
         times += [os.stat(path).st_mtime_ns for path in existing]
-        digest = f"{project.digest} {max(times)} {len(existing)} {level}"
+        selection = "\0".join(os.environ.get(name, "") if name not in loaded else "" for name in _SELECTING_VARIABLES)
+        digest = f"{project.digest} {max(times)} {len(existing)} {level} {hash_value(selection, key)}"
     if project is not None and (project.root, digest) == (state.root, state.digest):
         return watch, notes
-    loaded = state.list_still_set(os.environ, key)
-    previous = {name: value for name, value in state.decrypt_former_values(key).items() if name in loaded}
+    former = state.decrypt_former_values(key)
+    previous = {name: value for name, value in former.items() if name in loaded}
     text = hook.unload(loaded) + hook.restore(previous)
     if state.sealed is not None:
         text += hook.unexport(name for name in loaded if name not in previous)
+    # The values from before the project was entered are remembered until it is left, also while nothing is loaded.
+    previous |= {name: value for name, value in former.items() if os.environ.get(name) == value}
+    kept = [name for name in state.hashes if name in os.environ and name not in loaded]
+    previous = {name: value for name, value in previous.items() if name not in kept}
     fresh = HookState()
     if project is not None:
-        own_variables = {name: value for name, value in os.environ.items() if name not in loaded} | previous
-        protected: list[str] = []
-        values = _resolve_shell_values(session, shell, level, own_variables, notes, protected)
-        if protected and (project.root != state.root or not state.hashes.keys().isdisjoint(protected)):
-            notes.append(f"factorywager: skipped {', '.join(dict.fromkeys(protected))} (protected); use `fw run`")
-        previous |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
-        previous = {name: previous[name] for name in values if name in previous}
-        for name in list_oversized(previous):
-            notes.append(f"{name} was not loaded: its current value is too long to save and restore later")
-            del values[name], previous[name]
+        values, kept = _choose_values(session, shell, level, state, loaded, previous, notes)
+        previous = _collect_former_values(values, loaded, previous, notes, is_reload=project.root == state.root)
         hashes = {name: hash_value(value, key) for name, value in values.items()}
         fresh = HookState(project.root, digest, hashes, encrypt_former_values(previous, key))
         text += hook.load(_add_delivery_record(session, values) if shell == "direnv" else values)
+    elif state.root and is_within(get_current_directory(), state.root):
+        fresh = HookState(state.root, sealed=encrypt_former_values(previous, key))
     if fresh != state:
         text += hook.state(fresh.serialize() if fresh.root else None)
     if shell != "direnv":  # which shows that itself
-        notes += fresh.describe_changes(state)
+        notes += fresh.describe_changes(state, kept)
     return text + watch, notes
+
+
+def _choose_values(
+    session: Session,
+    shell: str,
+    level: str,
+    state: HookState,
+    loaded: Collection[str],
+    previous: Mapping[str, str],
+    notes: list[str],
+) -> tuple[dict[str, str], list[str]]:
+    """The variables to load, and those that keep a value that the user has set since entering the project.
+
+    Args:
+        loaded: the variables that still have the hook's values.
+        previous: the values that the hook has replaced.
+    """
+    from ...project.delivery_record import EXTENDED_VARIABLES
+
+    is_reload = current.project(session).root == state.root
+    own_variables = {name: value for name, value in os.environ.items() if name not in loaded} | dict(previous)
+    replaceable = {*loaded, *previous, *EXTENDED_VARIABLES}
+    try:
+        environment = current.resolver(session).environment
+    except FactoryWagerError as error:  # such as a misspelled store, which must not leave the former store's values
+        notes.append(_format_error(error))
+        return {}, []
+    users = {name: value for name, value in environment.items() if is_reload and name not in replaceable}
+    protected: list[str] = []
+    values = _resolve_shell_values(session, shell, level, own_variables, users, notes, protected)
+    if protected and not (is_reload and state.digest and state.hashes.keys().isdisjoint(protected)):
+        notes.append(f"factorywager: skipped {', '.join(dict.fromkeys(protected))} (protected); use `fw run`")
+    kept = [name for name in dict.fromkeys((*state.hashes, *values)) if name in users]
+    return {name: value for name, value in values.items() if name not in users}, kept
+
+
+def _collect_former_values(
+    values: dict[str, str], loaded: Collection[str], previous: Mapping[str, str], notes: list[str], *, is_reload: bool
+) -> dict[str, str]:
+    """The values to restore on leaving; a variable is removed from ``values`` if its own is too long for that."""
+    from ...project.hook_state import list_oversized
+
+    former = {name: value for name, value in previous.items() if name in values or is_reload}
+    former |= {name: os.environ[name] for name in values if name in os.environ and name not in loaded}
+    for name in list_oversized(former):
+        notes.append(f"{name} was not loaded: its current value is too long to save and restore later")
+        values.pop(name, None)
+        del former[name]
+    return former
 
 
 def _add_delivery_record(session: Session, values: dict[str, str]) -> dict[str, str]:
@@ -194,6 +246,7 @@ def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tup
 
     try:
         project = current.project(session)
+        _list_sources(session, project)
     except FactoryWagerError:
         return None, ""  # `_list_watched` has reported it
     try:
@@ -203,12 +256,28 @@ def _find_allowed_project(session: Session, shell: str, notes: list[str]) -> tup
                 notes.append(
                     "factorywager: to load this project's variables, review its manifest, then run `fw allow --shell`"
                 )
+            else:
+                _mention_new_worktree(session, project)
             return None, ""
         Trust().require(project, "its variables were not loaded")
     except FactoryWagerError as error:
         notes.append(_format_error(error))
         return None, ""
     return project, level
+
+
+def _mention_new_worktree(session: Session, project: Project) -> None:
+    """Say once why nothing is loaded here, if the hook loads the project in its main worktree."""
+    from ...project.location import MANIFEST_NAME
+    from ...project.requirement import find_in_main_work_tree
+    from ...project.trust import Trust
+    from ..run_notes import mention_once
+
+    if Trust().has_record(project) or is_behind_broker():
+        return
+    main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
+    if main and Trust().is_shell_allowed(project._replace(root=os.path.realpath(os.path.dirname(main)))):
+        mention_once(session.output, "the hook loads nothing in this worktree until you run `fw allow --shell` in it")
 
 
 def _declares_for_shell(session: Session, project: Project) -> bool:
@@ -230,9 +299,19 @@ def _format_error(error: FactoryWagerError) -> str:
 
 
 def _resolve_shell_values(
-    session: Session, shell: str, level: str, own_variables: Mapping[str, str], notes: list[str], protected: list[str]
+    session: Session,
+    shell: str,
+    level: str,
+    own_variables: Mapping[str, str],
+    users: Mapping[str, str],
+    notes: list[str],
+    protected: list[str],
 ) -> dict[str, str]:
-    """The variables to load into a shell that has these of its own; those that are skipped go into ``protected``."""
+    """The variables to load into a shell that has these of its own; those that are skipped go into ``protected``.
+
+    Args:
+        users: the variables that keep their values.
+    """
     from ...project.delivery import list_deliverable, select_deliverable
     from ...project.outcome import reveal_and_wipe
     from ..exports.reserved_names import describe_reserved, is_safe_at_prompt, select_reserved
@@ -266,7 +345,8 @@ def _resolve_shell_values(
             delivery = DotenvDelivery(resolver, request._replace(advise=notes.append, mention=mention, may_edit=True))
             found = delivery.relax_requirements(found)
             session.run(delivery.compute_variables(texts))
-            settings = delivery.read_settings(texts) if level == "run" else {}
+            kept = {name: users[name] for name in resolver.list_settings() if name in users}
+            settings = delivery.read_settings(texts, kept) if level == "run" else {}
             texts = delivery.variables | {name: text for name, text in settings.items() if is_safe_at_prompt(name)}
             protected += delivery.protected
             notes += _report_untrusted_members(session) if level == "run" else []

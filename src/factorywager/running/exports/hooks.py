@@ -1,7 +1,8 @@
 """Shell code that loads a project's variables at the prompt, and unloads them again.
 
-The hook calls `fw` only when the directory or a watched file has changed. If Ctrl-C interrupts that call, the next
-prompt calls it with ``--unload``, which removes the previous project's variables and needs no store.
+The hook calls `fw` only when the directory, a watched file or a watched variable has changed. If Ctrl-C
+interrupts that call, the next prompt calls it with ``--unload``, which removes the previous project's variables and
+needs no store.
 
 The shell saves each overwritten value in an unexported variable. A subshell started inside the project does not
 inherit that, so it gets the previous value from `fw` (`ShellHook.restore`).
@@ -21,7 +22,7 @@ from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
 # `set -x` and `set -v` would print the values. Before bash 4.4, `set -u` rejects an empty array.
 _POSIX: Final = """\
 _factorywager_changed() {
-  [[ $PWD == "$_factorywager_at" ]] || return 0
+  [[ $PWD == "$_factorywager_at" && "SELECTION" == "$_factorywager_selection" ]] || return 0
   local file
   for file in ${_factorywager_files[@]+"${_factorywager_files[@]}"}; do
     [[ -e $file && ! $file -nt $_factorywager_stamp ]] || return 0
@@ -38,7 +39,7 @@ _factorywager_hook() {
     eval "$(PROGRAM hook SHELL --unload)"
     _factorywager_asks=
   elif _factorywager_changed; then
-    _factorywager_at=$PWD _factorywager_asks=1
+    _factorywager_at=$PWD _factorywager_selection="SELECTION" _factorywager_asks=1
     eval "$(PROGRAM hook SHELL --update)"
     _factorywager_asks=
   fi
@@ -46,6 +47,7 @@ _factorywager_hook() {
   return STATUS
 }
 _factorywager_asks= _factorywager_at= _factorywager_stamp= _factorywager_files=() _factorywager_absent=()
+_factorywager_selection="SELECTION"
 """
 
 # A program's shell may have an exported PROMPT_COMMAND without the function. `&& :` passes the user's exit status on to
@@ -65,7 +67,7 @@ add-zsh-hook chpwd _factorywager_hook
 
 _FISH: Final = """\
 function _factorywager_changed
-  test "$PWD" = "$_factorywager_at"; or return 0
+  test "$PWD|SELECTION" = "$_factorywager_at"; or return 0
   for file in $_factorywager_files
     test -e $file; and not test $file -nt $_factorywager_stamp; or return 0
   end
@@ -80,7 +82,7 @@ function _factorywager_hook --on-event fish_prompt --on-variable PWD
     PROGRAM hook fish --unload | source
     set -g _factorywager_asks
   else if _factorywager_changed
-    set -g _factorywager_at $PWD
+    set -g _factorywager_at "$PWD|SELECTION"
     set -g _factorywager_asks 1
     PROGRAM hook fish --update | source
     set -g _factorywager_asks
@@ -97,7 +99,7 @@ set -g _factorywager_absent
 _NUSHELL: Final = """\
 def _factorywager_changed [] {
   let known = $env._factorywager
-  if $env.PWD != $known.at { return true }
+  if [$env.PWD SELECTION] != $known.at { return true }
   for file in $known.files {
     if not ($file | path exists) or (ls -lD $file | first | get modified) > $known.since { return true }
   }
@@ -106,7 +108,7 @@ def _factorywager_changed [] {
 def --env _factorywager_hook [] {
   let how = if $env._factorywager.asks { "--unload" } else { "--update" }
   if $how == "--update" and not (_factorywager_changed) { return }
-  $env._factorywager.at = $env.PWD
+  $env._factorywager.at = [$env.PWD SELECTION]
   $env._factorywager.asks = true
   for step in (^PROGRAM hook nushell $how | lines | each {|line| $line | from json }) {
     for name in ($step.unload? | default []) {
@@ -134,7 +136,7 @@ def --env _factorywager_hook [] {
     if $step.done? != null { $env._factorywager.asks = false }
   }
 }
-$env._factorywager = {asks: false, at: "", since: 1970-01-01, files: [], absent: [], before: {}}
+$env._factorywager = {asks: false, at: [], since: 1970-01-01, files: [], absent: [], before: {}}
 $env.config.hooks.pre_prompt = ($env.config.hooks.pre_prompt? | default [] | append {|| _factorywager_hook })
 """
 
@@ -167,7 +169,8 @@ class ShellHook(NamedTuple):
     """The code for one shell.
 
     Attributes:
-        script: for its start-up file; ``PROGRAM`` is the program's path.
+        script: for its start-up file; ``PROGRAM`` is the program's path, ``SELECTION`` the values of
+            the watched variables.
         quote: writes a text so that the shell reads it unchanged.
         load: sets variables, and keeps their former values.
         unload: restores the former values that this shell has, and removes the other variables.
@@ -336,7 +339,15 @@ HOOKS: Final[Mapping[str, ShellHook]] = {
 }
 
 
-def build_hook_script(shell: str, program: str) -> str:
-    """The code for the start-up file of a shell."""
+# How a script reads a variable that may be unset, and what separates two of them.
+_SELECTION_SYNTAX: Final = {"fish": ("$%s", "|"), "nushell": ("$env.%s?", " "), "powershell": ("${env:%s}", "|")}
+
+
+def build_hook_script(shell: str, program: str, variables: Sequence[str], *, quiet: bool = False) -> str:
+    """The code for the start-up file of a shell; it watches these variables."""
     hook = HOOKS[shell]
-    return hook.script.replace("PROGRAM", hook.quote(program))
+    expansion, separator = _SELECTION_SYNTAX.get(shell, ("${%s-}", "|"))
+    script = hook.script.replace("SELECTION", separator.join(expansion % name for name in variables))
+    if quiet:
+        script = script.replace(f"hook {shell} ", f"hook {shell} --quiet ")
+    return script.replace("PROGRAM", hook.quote(program))

@@ -17,6 +17,7 @@ function global:_factorywager_changed {
   if ($ExecutionContext.SessionState.Path.CurrentFileSystemLocation.ProviderPath -cne $global:_factorywager_at) {
     return $true
   }
+  if ("SELECTION" -cne $global:_factorywager_selection) { return $true }
   foreach ($file in $global:_factorywager_files) {
     $found = Get-Item -LiteralPath "FileSystem::$file" -Force -ErrorAction Ignore
     if ($null -eq $found -or $found.LastWriteTimeUtc -gt $global:_factorywager_since) { return $true }
@@ -42,6 +43,7 @@ function global:_factorywager_ask($how) {
 function global:_factorywager_hook {
   if (-not (_factorywager_changed)) { return }
   $global:_factorywager_at = $ExecutionContext.SessionState.Path.CurrentFileSystemLocation.ProviderPath
+  $global:_factorywager_selection = "SELECTION"
   $global:_factorywager_files = $global:_factorywager_absent = @()
   $finished = $false
   try {
@@ -60,6 +62,7 @@ function global:_factorywager_hook {
 # Unlike @{}, this table tells http_proxy from HTTP_PROXY.
 _STATE: Final = """\
 $global:_factorywager_at = ''
+$global:_factorywager_selection = ''
 $global:_factorywager_since = [DateTime]::MinValue
 $global:_factorywager_files = @()
 $global:_factorywager_absent = @()

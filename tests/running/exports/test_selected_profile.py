@@ -1,0 +1,152 @@
+"""`export` in a shell and in a GitHub job: the selected profile decides, and the caller's settings survive."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from factorywager.model.settings import DELIVERED_VARIABLE
+from harness.command_line import CommandLine, Done
+from migration.importing.workshop import OTHER, SECRET, import_files, read, write
+
+pytestmark = [pytest.mark.external, pytest.mark.long]
+
+_MAIL, _PAGER = "Mq2Hn8Xc4Lp7Rt1Yb5Zs", "Pz5Kd3Vb9Nm2Tg6Wq8Lx"
+_FILES = {
+    ".env": f"API_TOKEN={SECRET}\nMAIL_TOKEN={_MAIL}\nDB_HOST=localhost\nDB_ADDRESS=${{DB_HOST}}:5432\n",
+    ".env.production": f"API_TOKEN={OTHER}\nPAGER_TOKEN={_PAGER}\nDB_HOST=db.example.com\nREGION=eu\n",
+}
+_DEVELOPMENT = [SECRET, "localhost", "localhost:5432", "", ""]
+_PRODUCTION = [OTHER, "db.example.com", "db.example.com:5432", _PAGER, "eu"]
+_NAMES = ("API_TOKEN", "DB_HOST", "DB_ADDRESS", "PAGER_TOKEN", "REGION")
+_SHOW = f"""sh -c 'echo "{",".join(f"${name}" for name in _NAMES)}"'"""
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    import_files(command, _FILES, *_FILES)
+    return command
+
+
+def _run_script(shop: CommandLine, script: str) -> list[list[str]]:
+    done = shop.shell(f"set -e\n{script}".replace("SHOW", _SHOW).replace("fw ", "factorywager "))
+    assert done.status == 0, done.err
+    return [line.split(",") for line in done.out.decode().splitlines()]
+
+
+def _run_step(shop: CommandLine, options: str = "", **env: str) -> Done:
+    """Export, and continue in the environment that the runner gives to the next step."""
+    write(shop, {"job": ""})
+    done = shop("export", "--secrets", "--format", "github", *options.split(), env={"GITHUB_ENV": "job", **env})
+    assert done.status == 0, done.err
+    blocks = re.findall(r"^(\w+)<<(\S+)\n(.*?)\n\2$", read(shop, "job"), re.M | re.S)
+    shop.env |= {name: value for name, _, value in blocks}
+    return done
+
+
+def test_each_step_of_a_job_has_its_own_profile(shop: CommandLine) -> None:
+    script = "SHOW; fw run -- SHOW; fw run --profile production -- SHOW"
+    _run_step(shop)
+    assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
+    done = _run_step(shop, "--profile production")
+    assert "FACTORYWAGER_PROFILE" in done.err
+    assert {*done.out.decode().split()} == {f"::add-mask::{value}" for value in (OTHER, _MAIL, _PAGER)}
+    assert _run_script(shop, script) == [_PRODUCTION, _DEVELOPMENT, _PRODUCTION]
+    assert "PAGER_TOKEN, REGION" in _run_step(shop).err
+    assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
+
+
+def test_a_job_replaces_what_it_would_leave_to_the_loader(command: CommandLine) -> None:
+    files = {".env": f"API_TOKEN={SECRET}\nSITE=local\n", ".env.production": "SITE=live\n"}
+    import_files(command, {**files, "requirements.txt": "python-dotenv\n"})
+    _run_step(command, "--only SITE")
+    write(command, {".env": read(command, ".env").replace("SITE=local", "SITE=edited")})
+    _run_step(command)
+    assert command.env["SITE"] == "edited"
+
+
+def test_later_steps_need_not_have_the_store(shop: CommandLine) -> None:
+    _run_step(shop, "--profile production --store vault")
+    assert b"vault".hex() not in shop.env[DELIVERED_VARIABLE]  # the runner prints the variable
+    shop.env["FACTORYWAGER_STORE"] = "memory"
+    assert _run_script(shop, "fw run --profile production -- SHOW") == [_PRODUCTION]
+    assert shop("run", "--", "true").status == 3
+
+
+def test_a_team_project_that_was_not_imported(command: CommandLine) -> None:
+    write(command, {"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[profiles.production]\n'})
+    assert command("team", "init", "ada").status == 0
+    for profile, value in (("default", SECRET), ("production", OTHER)):
+        assert command("set", "API_TOKEN", "--store", "team", "--profile", profile, stdin=value.encode()).status == 0
+    show = "fw run --profile production -- printenv API_TOKEN"
+    assert _run_script(command, f'eval "$(fw export --secrets)"; {show}') == [[OTHER]]
+    _run_step(command)
+    assert _run_script(command, show) == [[OTHER]]
+
+
+def test_a_second_export_replaces_the_first(shop: CommandLine) -> None:
+    exports = [f'eval "$(fw export --secrets {options})"; SHOW\n' for options in ("", "--profile production", "")]
+    assert _run_script(shop, "".join(exports)) == [_DEVELOPMENT, _PRODUCTION, _DEVELOPMENT]
+
+
+def test_an_export_removes_nothing_that_it_does_not_select(shop: CommandLine) -> None:
+    script = 'eval "$(fw export --secrets --profile production)"\n'
+    script += 'eval "$(fw export --only DB_HOST)"; SHOW; eval "$(fw export)"; SHOW'
+    after_one, after_settings = _run_script(shop, script)
+    assert after_one == [OTHER, "localhost", "db.example.com:5432", _PAGER, "eu"]
+    assert after_settings == [OTHER, "localhost", "localhost:5432", _PAGER, ""]
+
+
+@pytest.mark.parametrize("options", ["--secrets", ""])
+def test_the_callers_setting_survives_in_a_shell(shop: CommandLine, options: str) -> None:
+    script = f'export DB_HOST=ci-db; fw run -- SHOW; eval "$(fw export {options})"; SHOW'
+    with_run, with_export = _run_script(shop, script)
+    assert with_run[1:3] == with_export[1:3] == ["ci-db", "ci-db:5432"]
+
+
+def test_the_callers_setting_survives_in_ci_and_not_in_a_file(shop: CommandLine) -> None:
+    shop.env["DB_HOST"] = "ci-db"
+    assert b"DB_HOST" not in shop("export", "--format", "gitlab").out
+    assert json.loads(shop("export", "--json").out) == {"DB_HOST": "localhost", "DB_ADDRESS": "localhost:5432"}
+    assert b"DB_HOST=localhost\n" in shop("export", "--format", "docker").out
+    assert "skipped DB_HOST" in _run_step(shop).err
+    assert (shop.env["DB_HOST"], shop.env["DB_ADDRESS"]) == ("ci-db", "ci-db:5432")
+
+
+def test_replacing_the_callers_secret_is_reported(shop: CommandLine) -> None:
+    assert "your own value of API_TOKEN" in shop("export", "--secrets", env={"API_TOKEN": "mine"}).err
+    assert shop("export", "--secrets", env={"API_TOKEN": SECRET}).err == ""
+
+
+def test_inherited_secrets_are_named(shop: CommandLine) -> None:
+    words = ("export", "--format", "json", "--profile", "production")
+    done = shop(*words, "--secrets")
+    assert json.loads(done.out)["MAIL_TOKEN"] == _MAIL
+    assert re.findall(r"\w+_TOKEN", done.err) == ["MAIL_TOKEN"]
+    assert "MAIL_TOKEN" not in shop(*words).err + shop(*words, "--secrets", "--except", "MAIL_TOKEN").err
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("export --secrets --format dotenv > .env", "the shell emptied .env "),
+        ("export --profile production > .env.production", "-o .env.production --force"),
+        ("export --secrets --format dotenv >> .env", "cannot append to .env"),
+        ("inject template --profile production > .env.production", "--output .env.production"),
+    ],
+)
+def test_redirecting_to_a_dotenv_file_is_an_error(shop: CommandLine, line: str, message: str) -> None:
+    write(shop, {"template": "DB_HOST={{ DB_HOST }}\n"})
+    name = line.rsplit(maxsplit=1)[-1]
+    expected = read(shop, name) if ">>" in line else ""
+    done = shop.shell(f"factorywager {line}")
+    assert (done.status, message in done.err, read(shop, name)) == (2, True, expected), done.err
+
+
+def test_other_files_and_the_suggested_option_work(shop: CommandLine) -> None:
+    export = "fw export --secrets --format dotenv"
+    _run_script(shop, f"{export} > .env.docker; {export} -o .env --force")
+    assert read(shop, ".env") == read(shop, ".env.docker")
+    assert {f"API_TOKEN={SECRET}", "DB_HOST=localhost"} <= {*read(shop, ".env").splitlines()}
