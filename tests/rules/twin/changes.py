@@ -34,6 +34,8 @@ def _set_key(project, person, environment, name, title):
     forms = ["pipe", "pipe", "argument", "generate"]
     if (environment, name) in person.stored:
         forms += ["service", "entry", "edit"]
+    if project.shared is None and (environment, name) in person.stored.keys() - person.protected:
+        forms += ["delete first"]
     form = project.random.choice(forms)
     with project.step(f"{title} ({form})", *project.people):
         value = _store_value(project, person, environment, name, form)
@@ -43,6 +45,10 @@ def _set_key(project, person, environment, name, title):
 def _store_value(project, person, environment, name, form):
     value = project.draw_value(environment)
     if form == "pipe":
+        person.fw("set", name, *environment.options, stdin=value)
+    elif form == "delete first":
+        person.fw("delete", name, *environment.options)
+        person.messages.pop()  # about a state that the next command ends
         person.fw("set", name, *environment.options, stdin=value)
     elif form == "argument":
         person.fw("set", name, value, *environment.options)
@@ -153,6 +159,16 @@ def _remove_production_key(project, person, *chosen):
         with project.step("remove a production key", person):
             person.fw("delete", name, *PRODUCTION.options)
             teamwork.forget_key(project, person, PRODUCTION, name)
+
+
+def drop_personal_key(project, person, environment):
+    """Go back to the team's value."""
+    names = [name for name in _list_managed_keys(person, environment) if project.is_shared(environment, name)]
+    for name in _pick(project, [name for name in names if (environment, name) in person.personal]):
+        with project.step("drop a personal key", person):
+            person.fw("delete", name, *environment.options)
+            person.edit_twin(environment, files.assign, name, project.shared[environment, name])
+            person.forget(environment, name)
 
 
 def protect_key(project, person, environment):

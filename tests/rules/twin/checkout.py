@@ -23,6 +23,7 @@ class Checkout:
         start_app: how the app is usually started in `folder`.
         stored: the values that this person has put in their store, by environment and variable.
         personal: those of them that the person keeps when the team's value changes.
+        protected: those of them that need a passphrase.
         messages: the warnings, notes and errors of this step; one list for each command.
         known: the differences that have been named or reported, and have not changed since.
         leaks: the production values that have been reported in a development run.
@@ -127,6 +128,12 @@ class Checkout:
         if value is None:
             return files.is_switched_off(self.read_twin(environment), name)
         return f"{name}={value}\n" in self.read(environment.file)
+
+    def forget(self, environment, name):
+        """Note that the person's store no longer has a value."""
+        self.stored.pop((environment, name), None)
+        self.personal.discard((environment, name))
+        self.protected.discard((environment, name))
 
     def differs_in(self, name):
         return any(difference.name == name for difference in self.known)

@@ -11,8 +11,8 @@ from .checkout import mentions
 
 NOT_STARTED = "(the app did not start)"
 
-# The first two start the app or leave for good, and the others only show something.
-_NO_REPAIR = ("run", "import --undo", "get", "list", "check", "project explain", "help")
+# Commands that messages mention, and that repair nothing: they start the app, leave for good, or show something.
+_NO_REPAIR = ("run", "import --undo", "get", "list", "project explain", "help")
 
 
 class Difference(NamedTuple):

@@ -22,7 +22,10 @@ def push_keys(project, person, environment):
     """Share all of a person's keys of one environment, except those that are protected."""
     values = {key: value for key, value in person.stored.items() if key[0] is environment}
     values = {key: value for key, value in values.items() if key not in person.protected}
-    if values:
+    if values and not person.protected and project.toss(0.3):
+        person.fw("allow", *environment.options)
+        person.fw("sync", "apply", *environment.options)
+    elif values:
         person.fw("team", "push", *(name for _, name in values), *environment.options)
     project.shared |= values
 
@@ -128,9 +131,7 @@ def forget_key(project, person, environment, name):
             other.write(environment.file, files.remove(other.read(environment.file), name))
     for each in (person, *_list_others_in(project, person, environment)):
         each.edit_twin(environment, files.remove, name)
-        each.stored.pop(key, None)
-        each.personal.discard(key)
-        each.protected.discard(key)
+        each.forget(environment, name)
 
 
 def _list_others_in(project, person, environment):

@@ -31,6 +31,7 @@ WEIGHTS = {
     teamwork.add_teammate: 2,
     changes.rotate_key: 2,
     teamwork.change_team_value: 2,
+    changes.drop_personal_key: 1,
     occasions.visit_old_branch: 1,
     changes.protect_key: 1,
     changes.switch_line: 2,
