@@ -31,7 +31,9 @@ _WEAK_WORDS: Final = _words(
 )
 _SECRET_PAIRS: Final = _words(
     "webhook.url deploy.hook build.hook snmp.community connection.string connection.strings secret.id key.data "
-    "signing.seed auth.ident auth.code de.passe recovery.code recovery.codes backup.codes"
+    "signing.seed auth.ident auth.code de.passe recovery.code recovery.codes backup.codes "
+    "pass.phrase seed.phrase seed.words recovery.phrase recovery.words mnemonic.phrase mnemonic.words backup.phrase "
+    "wallet.phrase"
 )
 _QUALIFIERS: Final = _words(
     "prod production prd dev develop development devel stage staging stg test testing tests local live sandbox qa uat "

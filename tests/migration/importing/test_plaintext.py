@@ -206,3 +206,11 @@ def test_the_file_explains_itself_once(command: CommandLine) -> None:
 def test_the_comment_can_be_removed_exactly(text: str) -> None:
     explained = add_header(text.encode())
     assert (HEADER[0].encode() in explained, remove_header(explained)) == (True, text.encode())
+
+
+@pytest.mark.parametrize("name", ["SEED_PHRASE", "WALLET_RECOVERY_PHRASE", "MNEMONIC_WORDS", "KEY_PASS_PHRASE"])
+def test_a_phrase_of_words_is_moved(command, name):
+    phrase = "gravity lemon harbor twelve velvet orbit candle spice ladder motion fossil ribbon"
+    import_files(command, {".env": f'{name}="{phrase}"\nCATCH_PHRASE="hello there"\n'})
+    assert "gravity" not in read(command, ".env")
+    assert "hello there" in read(command, ".env")
