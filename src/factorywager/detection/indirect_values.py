@@ -11,6 +11,8 @@ from typing import Final
 
 from .lazy_pattern import LazyPattern
 
+DOTENVX_ENCRYPTED: Final = "encrypted by dotenvx"
+
 # The scheme of a reference, in lower case, and its program.
 _REFERENCE_SCHEMES: Final = {
     **dict.fromkeys(("op", "1password", "onepassword"), "1Password"),
@@ -62,7 +64,7 @@ _FORMS: Final = tuple(
     (LazyPattern(f"(?s){pattern}", marks), description)
     for pattern, marks, description in (
         (r"ref\+[a-z][a-z0-9+-]{1,30}:.+|secretref\+[a-z].+", ("ref+",), "a reference of vals (ref+)"),
-        (r"encrypted:[A-Za-z0-9+/=_-]+", ("encrypted:",), "encrypted by dotenvx"),
+        (r"encrypted:[A-Za-z0-9+/=_-]+", ("encrypted:",), DOTENVX_ENCRYPTED),
         (r"ENC\[.*\]", ("ENC[",), "encrypted by sops or eyaml"),
         (r"ENC\(.*\)", ("ENC(",), "encrypted by Jasypt"),
         (r"DEC\(.*\)|DEC::PKCS7\[.*\]!?", ("DEC",), "encrypted, or to be"),

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import json
+import sys
+from contextlib import closing
 
 import pytest
 
-from .workshop import DJANGO, NEXT, OTHER, SECRET, commit, import_files, read, read_manifest, run_env, write
+from harness.shell import Question, Shell
+
+from .workshop import DJANGO, NEXT, OTHER, SECRET, commit, import_files, read, run_env, write
 
 pytestmark = pytest.mark.external
 
@@ -19,10 +23,6 @@ GITHUB_TOKEN = "ghp_" + "u8Kq2Zr7Lx9Vb3Nc6Kd1Wm5Tg4Hs0Jp2Ye7A"
 def commit_example(command, text=SAMPLE, name=".env.example"):
     write(command, {name: text, ".gitignore": ".env\n.env.local\n.env.production\n"})
     commit(command, name, ".gitignore")
-
-
-def list_declared(command, folder="."):
-    return read_manifest(command, folder)["dotenv"]["variables"]
 
 
 def run_later_commands(command):
@@ -84,12 +84,23 @@ def test_only_moves_it(command):
     assert run_env(command)["DATABASE_URL"] == URL
 
 
+@pytest.mark.long
+def test_choose_offers_it_unmarked(command):
+    commit_example(command)
+    write(command, {".env": SAMPLE + REAL})
+    questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "* 2")]
+    with closing(Shell(command.env, command.directory)) as shell:
+        shown = shell.type(f"{sys.executable} -m factorywager import", questions)
+    assert "2   DATABASE_URL  (same as in .env.example)" in shown.text
+    assert URL not in read(command, ".env")
+
+
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
 def test_an_import_that_moves_nothing_names_it(command, options):
     commit_example(command)
     said = import_files(command, {".env": SAMPLE}, *options)
     assert "  DATABASE_URL\n" in said
-    assert "Nothing was changed." in said
+    assert "Nothing was changed.\nStart your app as before" in said
     (left,) = json.loads(command("import", "--json", *options).out)["left"]
     assert (left["variable"], left["why"]) == ("DATABASE_URL", "the same as the committed example")
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...cli.output import adapt_program_name
 from ...cli.results import Result
 from ...cli.statuses import EXIT_FOUND
+from ...detection.indirect_values import DOTENVX_ENCRYPTED
 from ...flow import Deadline
 from ...formats.document import DUPLICATES_STAY_REMARK
 from ...formats.found import FoundValue
@@ -93,6 +94,8 @@ class ImportReport:
             for each in (*plan.skipped, *_find_stray_secrets(plan, is_explicit=is_explicit))
         ]
         self._left = [each for each in left if each.file.is_selected and each.found.value]
+        encrypted = (each.file.display_path for each in self._left if each.skip_reason == DOTENVX_ENCRYPTED)
+        self._dotenvx_files = list(dict.fromkeys(encrypted))
         self._unmovable = [each for each in self._left if self._is_unmovable(each)]
 
     def print_findings(self) -> None:
@@ -156,12 +159,12 @@ class ImportReport:
         return [each for each in self._left if each.is_public_sample and each.name not in self._without]
 
     def _describe_samples(self) -> Iterator[str]:
-        groups = group_by_example(self._list_samples())
-        for example, samples in groups.items():
+        for example, samples in group_by_example(self._list_samples()).items():
             yield f"Not moved, because the committed {example} has the same value:"
             yield f"  {', '.join(dict.fromkeys(each.name for each in samples))}"
-        if groups:
-            yield "If one is a real secret, move it with `fw import FILE --only NAME`, and rotate it."
+        if files := {each.file.display_path for each in self._list_samples()}:
+            file = quote_argument(files.pop()) if len(files) == 1 else "FILE"
+            yield f"If one is a real secret, run `fw import {file} --only NAME` and rotate it."
 
     def _describe_leftovers(self) -> Iterator[str]:
         yield from describe_keys_in_examples(each for each in self._list_samples() if may_be_real(each.found.value))
@@ -222,11 +225,17 @@ class ImportReport:
             files = join_names(file.display_path for file in self._gathered.files)
             is_left = self._is_answered or any(each.secret_reason and not each.example for each in self._left)
             secrets = "secrets" if batch.root.manifest_file is None else "new secrets"
-            yield "Nothing was moved." if is_left else f"No {secrets} to move in {files}. Nothing was changed."
+            yield (
+                "Nothing was moved."
+                if is_left or self._dotenvx_files
+                else f"No {secrets} to move in {files}. Nothing was changed."
+            )
             if defaults := [
                 each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON
             ]:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
+            if batch.root.manifest_file is None and self._list_samples():
+                yield "Start your app as before, without `fw run`. Import again after you add a secret."
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
             subject = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
@@ -245,6 +254,9 @@ class ImportReport:
             yield ""
         if encrypted:
             yield f"Encrypted with sops: fw import {join_arguments(encrypted[:_MAX_FILES])}"
+        for file in map(quote_argument, self._dotenvx_files[:_MAX_FILES]):
+            commands = chain_commands(f"dotenvx decrypt -f {file}", f"fw import {file}")
+            yield f"{file} has values that dotenvx encrypted. To move them, run: {commands}"
         if others and not self._only:
             yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
         if batch.jobs and not dry_run:
