@@ -91,7 +91,7 @@ def test_a_key_in_a_new_example_is_not_pushed(project):
 
 
 @pytest.mark.parametrize("value", [RANDOM, GITHUB_TOKEN])
-def test_a_key_that_slipped_in_earlier_blocks_no_edit_and_is_still_reported(project, value):
+def test_an_earlier_key_blocks_no_edit_and_is_still_reported(project, value):
     commit_example(project, f"DB_SECRET={value}\n")
     assert project.git("push --quiet origin main").status == 0
     store(project, value)
