@@ -223,7 +223,14 @@ def _make_context(session: Session, options: Options, gathered: ImportInput) -> 
     survey = gathered.survey
     files = survey.list_loadable_files()
     return ImportContext(
-        session.operations, _read_selection(options), survey.top, files, provider, profile, options.only
+        session.operations,
+        _read_selection(options),
+        survey.top,
+        files,
+        provider,
+        profile,
+        options.only,
+        loaded_mode_files=survey.list_loaded_mode_files(),
     )
 
 

@@ -55,6 +55,7 @@ def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iter
             f"always start your app with `fw run`; otherwise {loader.title} sets {join_names(references)} to "
             f"{'the literal text ${FW_…}' if literal else 'an empty value'}"
         )
+    yield from _check_withheld(plan, layout)
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
@@ -71,7 +72,13 @@ def list_reader_warnings(
         survey: of ``layout.top``; one serves all layouts of a repository.
         values: those of the secrets, as far as they are known.
     """
-    warnings: list[str] = []
+    warnings = [
+        f"{os.path.relpath(reader.evidence)} loads {os.path.relpath(file.path)}, but `fw run` uses that file only with "
+        f"`--profile {file.mode}`; run `fw import` to change that"
+        for file in layout.files
+        if layout.is_unread(file)
+        for reader in survey.find_readers(file.path)[:1]
+    ]
     for file in layout.imported:
         if all(line.form == "value" for line in file.lines.values()):
             continue
@@ -151,7 +158,7 @@ def _list_missed(layout: DotenvLayout, file: DotenvFile, reader: DotenvReader) -
     unexpanded = [
         name
         for name in (() if is_recorded else references)
-        if list_needing_preload([loader], has_plain=not layout.find_other_files(name, file))
+        if list_needing_preload([loader], has_plain=not layout.find_rivals(name, file))
     ]
     return [*(comments if loader.ignores_environment else ()), *unexpanded]
 
@@ -185,7 +192,7 @@ def _check_modes(
     plain = [
         move.found.key
         for move in moves
-        if not layout.find_other_files(move.found.key, layout.find_primary_file(move.found.key))
+        if not layout.find_rivals(move.found.key, layout.find_primary_file(move.found.key))
     ]
     modes = [each.path for each in layout.files if os.path.dirname(each.path) == folder and each.mode is not None]
     found = []
@@ -200,12 +207,27 @@ def _check_modes(
         )
 
 
+def _check_withheld(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
+    """`run` sets only the reference's variable for a secret that another dotenv file sets too."""
+    names = [
+        name
+        for name in (move.found.key for move in plan.moves if move.replacement)
+        if (primary := layout.find_primary_file(name)) and primary.lines[name].form == "reference"
+        if not all(map(layout.may_override, layout.find_rivals(name, primary)))
+    ]
+    if names:
+        yield (
+            f"your dotenv loader chooses between several values of {join_names(names)}, so a command that does not "
+            f"use it needs `fw run --only {names[0]}`"
+        )
+
+
 def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
     """What the manifest declared before it had ``[dotenv]``, as `init` does, still overrides every dotenv file."""
     governed = {*plan.target.dotenv_table.variables, *(move.found.key for move in plan.moves)}
     declared = [name for name in plan.target.manifest_tables.get("secrets", {}) if name not in governed]
     overridden = {
-        name: found for name in declared if (found := layout.find_other_files(name, layout.find_primary_file(name)))
+        name: found for name in declared if (found := layout.find_rivals(name, layout.find_primary_file(name)))
     }
     if overridden and layout.loaders:
         files = join_names(os.path.relpath(file.path) for found in overridden.values() for file in found)

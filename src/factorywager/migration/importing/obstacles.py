@@ -102,5 +102,5 @@ def _check_template(candidate: ImportCandidate, layout: DotenvLayout, *, is_shad
     if candidate.file.mode is not None or is_shadowed or not all(each.expands for each in layout.loaders):
         yield f"it mixes a secret with other variables; {advice}"
     for part in sorted(collect_dependencies(layout, candidate.reading.used_variables)):
-        if layout.loaders and (other_files := layout.find_other_files(part, layout.find_primary_file(part))):
+        if layout.loaders and (other_files := layout.find_rivals(part, layout.find_primary_file(part))):
             yield f"it is built from {part}, which {os.path.relpath(other_files[0].path)} also sets; {advice}"

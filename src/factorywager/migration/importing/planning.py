@@ -10,7 +10,7 @@ from ...errors import ConflictError
 from ...model import Ref
 from ...model.reference import format_reference, is_reference
 from ...project.dotenv.defaults import find_files_with_defaults
-from ...project.dotenv.file_names import is_example
+from ...project.dotenv.file_names import is_example, parse_mode
 from ...project.dotenv.forms import FormChoice, choose_form
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.lines import get_shadowed_entry_name, is_turbo_reference, make_reference
@@ -104,6 +104,7 @@ class ImportContext(NamedTuple):
         profile: the profile for files without a mode, if the user chose one.
         forced: the variables that move even if they then override another file.
         op_values: the values with 1Password references; the last one for a line counts.
+        loaded_mode_files: see `RepositorySurvey.list_loaded_mode_files`.
     """
 
     operations: Operations
@@ -114,6 +115,7 @@ class ImportContext(NamedTuple):
     profile: str | None
     forced: Collection[str] = ()
     op_values: Sequence[OpValue] = ()
+    loaded_mode_files: Collection[str] = ()
 
 
 def plan_folder(
@@ -218,6 +220,7 @@ class _FolderPlanner:
         ]
         others = [each for each in others if (each.count(os.sep) > 1 or is_example(each)) and each[:2] != os.pardir]
         others += self._list_nested_default_files(layout, stored)
+        others = list(dict.fromkeys([*others, *self._list_missed_mode_files(layout)]))
         # the manifest is shared, so it names a file outside of the repository only if a reference needs that
         used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
         table = self._table._replace(
@@ -232,6 +235,12 @@ class _FolderPlanner:
         return FolderPlan(
             self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
         )
+
+    def _list_missed_mode_files(self, layout: DotenvLayout) -> list[str]:
+        """The files such as ``.env.production`` that the project loads, and that `run` would take for unread."""
+        nearby = DotenvLayout(self._table._replace(others=[]), self._context.top, contents=self._contents)
+        missed = [file for file in layout.files if not layout.is_unread(file) and nearby.is_unread(file)]
+        return [os.path.relpath(file.path, self._target.folder) for file in missed]
 
     def _list_nested_default_files(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
         """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
@@ -320,7 +329,7 @@ class _FolderPlanner:
     def _override_other_files(self, file: DotenvFile, name: str, value: str, choice: FormChoice) -> FormChoice:
         """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
         other_files = [
-            os.path.relpath(each.path, self._target.folder) for each in self._layout.find_other_files(name, file)
+            os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)
         ]
         hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in other_files)])
         table = self._table._replace(hides=list(hides))
@@ -345,7 +354,15 @@ def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[I
     found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER_LOADER]
     paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
     names = {*before.variables, *(found.key for file in files for found in file.source.values)}
-    others = [path for path in context.dotenv_files if path.startswith(folder + os.sep)]
+    own_folders = {os.path.dirname(file.path) for file in files}
+    others = [
+        path
+        for path in context.dotenv_files
+        if path.startswith(folder + os.sep)
+        if path in context.loaded_mode_files
+        or os.path.dirname(path) not in own_folders
+        or parse_mode(os.path.basename(path)) is None
+    ]
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),
         loaders=list(dict.fromkeys([*before.loaders, *found])),

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from ...project.dotenv.file_names import is_example
+from ...project.dotenv.file_names import is_example, parse_mode
 from ...project.dotenv.loaders import LOADERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions
@@ -71,6 +71,11 @@ class RepositorySurvey:
             return any(not each.ignores_environment for each in loaders)
 
         return [path for path in self.files if not is_example(path) or is_loaded(path)]
+
+    def list_loaded_mode_files(self) -> list[str]:
+        """The files such as ``.env.production`` that a loader reads, or that code or scripts use."""
+        paths = [path for path in self.files if parse_mode(os.path.basename(path)) is not None]
+        return [path for path in paths if self.find_readers(path) or self.find_mentions(path)]
 
     def find_readers(self, path: str) -> list[DotenvReader]:
         """The programs that load this file, each loader once; `UNKNOWN` only if no other loader is known."""

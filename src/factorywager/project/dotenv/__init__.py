@@ -8,6 +8,7 @@
     committed_examples.py  the values that git's example files have, which are no secrets
     defaults.py   the code and configuration that give a variable a default
     modes.py      the mode (test, production) that a command evidently runs in
+    mode_files.py whether code or scripts may load a file such as .env.production
     forms.py      whether a secret's line is a comment or a reference
     routing.py    whether a program gets the plain variable
     settings.py   the variables that an imported file sets and the manifest does not declare

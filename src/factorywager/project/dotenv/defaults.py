@@ -70,9 +70,14 @@ def applies_to_tests(path: str, directory: str) -> bool:
     return not path.endswith(_CODE_SUFFIXES) or is_test_path(path, directory)
 
 
+def remove_comments(text: str) -> str:
+    """Code or configuration without the lines that are comments."""
+    return re.sub(_COMMENT, "", text, flags=re.DOTALL)
+
+
 def has_default(path: str, directory: str, text: str, name: str) -> bool:
     """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
-    text = re.sub(_COMMENT, "", text, flags=re.DOTALL)
+    text = remove_comments(text)
     patterns = list(_IN_CODE if path.endswith(_CODE_SUFFIXES) else _IN_SCRIPT)
     if path.endswith(_CODE_SUFFIXES):
         patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
@@ -98,7 +103,7 @@ def list_setter_warnings(layout: DotenvLayout) -> list[str]:
         primary, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
         assert primary is not None
         # `run` turns the comment into a reference for a dotenv file, where the loaders can expand one.
-        competitors = [] if can_refer else layout.find_other_files(name, primary)
+        competitors = [] if can_refer else layout.find_rivals(name, primary)
         paths = [each.path for each in competitors if not (primary.overrides(each) or each.overrides(primary))]
         known = layout.find_default_setters(name)
         if name in setters and not (is_exact and known):

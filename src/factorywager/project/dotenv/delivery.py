@@ -247,8 +247,8 @@ class DotenvDelivery:
                     if (yield from relink_comments(layout, file, names)):
                         self._request.warn(
                             f"another dotenv file now sets {', '.join(names)}, so {_format_path(file)} was "
-                            "updated to let "
-                            f"your dotenv loader decide between them"
+                            "updated to let your dotenv loader decide between them; a command that does not load it "
+                            f"needs `fw run --only {names[0]}`"
                         )
                     layout.reload()
 
@@ -285,6 +285,10 @@ class DotenvDelivery:
         self.router.warn_of_op_references(layout, plain)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
+            if not self.router.may_load(layout, file):
+                self.declared_elsewhere.update(file.lines.keys() & layout.table.variables)
+                self.variables |= {} if self._request.is_hook else {line.text: "" for line in lines}
+                continue
             if file.mode is None or file.mode in resolver.manifest.profiles:
                 found = {each.name: values[each.name] for each in lines if each.name in values and not each.is_shadowed}
             else:

@@ -36,9 +36,10 @@ def choose_form(
             or other apps should not see it.
         is_shared: whether another app of the monorepo sets the same variable.
     """
-    if not (loaders := layout.loaders):
+    loaders = layout.loaders
+    if not loaders or layout.is_unread(file):
         return FormChoice("comment")
-    other_files = [each for each in layout.find_other_files(name, file) if not layout.may_override(each)]
+    other_files = [each for each in layout.find_rivals(name, file) if not layout.may_override(each)]
     is_filtered = TURBO in layout.table.loaders
     skips = file.is_local and any(each.skips_local for each in loaders)
     is_restricted = file.mode is not None or skips or is_shared  # only some programs may get it

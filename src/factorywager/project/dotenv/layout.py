@@ -17,7 +17,7 @@ from ..location import is_within
 from ..manifest.compiled import DEFAULT_PROFILE
 from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
-from .loaders import LOADERS, DotenvLoader
+from .loaders import ANY_MODE, LOADERS, DotenvLoader
 
 if TYPE_CHECKING:
     from ..manifest.compiled import DotenvTable
@@ -29,9 +29,9 @@ _SEARCHED_HIDDEN: Final = frozenset({".devcontainer", ".docker", ".envs", ".vsco
 
 MAX_DOTENV_BYTES: Final = 16 << 20  # bytes of a file, as for `import`
 # Every run lists the folders next to the manifest.  These limits keep a folder of data from slowing it down.
-_MAX_FOLDERS: Final = 200
-_MAX_ENTRIES: Final = 2000
-_MAX_SOURCE_FILES: Final = 300  # files in which defaults are looked for
+MAX_FOLDERS: Final = 200
+MAX_ENTRIES: Final = 2000
+MAX_SOURCE_FILES: Final = 300  # files in which defaults are looked for
 _MAX_SOURCE_BYTES: Final = 256 << 10  # bytes
 # How the names of the files begin that configure test runners.  Every run looks for defaults in these.
 _TEST_CONFIG_PREFIXES: Final = (
@@ -85,6 +85,10 @@ class DotenvFile(NamedTuple):
         """Whether it overrides the file of the same name without ``.local``."""
         return self.path.endswith(LOCAL_SUFFIX)
 
+    def has_form(self, form: str) -> bool:
+        """Whether one of its lines has this `DotenvLine.form`."""
+        return any(line.form == form for line in self.lines.values())
+
     def overrides(self, other: DotenvFile) -> bool:
         """Whether it is the ``.local`` twin of another file."""
         return self.path == other.path + LOCAL_SUFFIX
@@ -110,6 +114,7 @@ class DotenvLayout:
         self.ignored: str | None = None  # the real path of a file that this process serves itself
         self.profiles: Sequence[str] = ()  # the selected ones, weakest first; set it before any other use
         self._sources: dict[str, str] = {}
+        self._is_unread: dict[str, bool] = {}
 
     @cached_property
     def imported(self) -> Sequence[DotenvFile]:
@@ -181,6 +186,7 @@ class DotenvLayout:
         """Read the dotenv files again when they are next needed."""
         for name in ("imported", "files", "_primary_files", "_files_by_name"):
             vars(self).pop(name, None)
+        self._is_unread.clear()
 
     def select_modes(self, profiles: Sequence[str]) -> DotenvLayout:
         """Return the layout in which the mode files of these profiles always count, and override the others."""
@@ -217,6 +223,30 @@ class DotenvLayout:
         return [
             file for file in self._files_by_name.get(name, ()) if primary is None or file.real_path != primary.real_path
         ]
+
+    def find_rivals(self, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
+        """`find_other_files`, without those that no loader reads."""
+        return [file for file in self.find_other_files(name, primary) if not self.is_unread(file)]
+
+    def is_unread(self, file: DotenvFile) -> bool:
+        """Whether a file such as ``.env.production`` is only a profile: no loader chooses it, and no code names it.
+
+        A file for tests never is, because tests must not get the development database if that guess is wrong.
+        """
+        if file.mode is None:
+            return False
+        if file.path not in self._is_unread:
+            is_decided = file.has_form("comment") and not file.has_form("reference")  # by `import`; it saves the search
+            self._is_unread[file.path] = not (
+                self._is_known_to_load(file, file.mode) or (not is_decided and self.is_named_in_code(file))
+            )
+        return self._is_unread[file.path]
+
+    def is_named_in_code(self, file: DotenvFile) -> bool:
+        """Whether code or scripts nearby may load the file of a mode."""
+        from .mode_files import is_mentioned
+
+        return file.mode is not None and is_mentioned(file.mode, self._mentions)
 
     def find_default_setters(self, name: str, *, in_tests: bool = False) -> list[str]:
         """The paths of the files that give a variable a default: those of the manifest, and configuration nearby.
@@ -265,6 +295,26 @@ class DotenvLayout:
             text = ""
         return DotenvFile(path, real, parse_mode(os.path.basename(path)), index_lines(text), text)
 
+    def _is_known_to_load(self, file: DotenvFile, mode: str) -> bool:
+        from .modes import TEST, normalize_modes
+
+        return (
+            TEST in normalize_modes([mode])
+            or any(each.modes == ANY_MODE or mode in each.modes for each in self.loaders)
+            or os.path.dirname(file.path) not in self._own_folders  # another app's loader may choose it
+            or file.path in map(self.resolve_path, self.table.others)
+        )
+
+    @cached_property
+    def _own_folders(self) -> set[str]:
+        return {os.path.dirname(self.resolve_path(file)) for file in self.table.files}
+
+    @cached_property
+    def _mentions(self) -> str:
+        from .mode_files import collect_mentions
+
+        return collect_mentions(self.table.directory, self.search_root)
+
     def _is_fresh_copy(self, file: DotenvFile) -> bool:
         def list_values(dotenv_file: DotenvFile) -> dict[str, str]:
             return {name: line.text for name, line in dotenv_file.lines.items()}
@@ -277,7 +327,7 @@ class DotenvLayout:
             path for path in map(self.resolve_path, self.table.others) if not is_dotenv_name(os.path.basename(path))
         ]
         nearby = [path for path in self._nearby if os.path.basename(path).startswith(_TEST_CONFIG_PREFIXES)]
-        return [path for path in [*listed, *nearby[:_MAX_SOURCE_FILES]] if is_within(path, self.search_root)]
+        return [path for path in [*listed, *nearby[:MAX_SOURCE_FILES]] if is_within(path, self.search_root)]
 
     @cached_property
     def _tests(self) -> list[str]:
@@ -285,7 +335,7 @@ class DotenvLayout:
         from .modes import is_test_path
 
         paths = (path for path in self._nearby if may_set_defaults(path) and is_within(path, self.table.directory))
-        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), _MAX_SOURCE_FILES))
+        return list(islice((path for path in paths if is_test_path(path, self.table.directory)), MAX_SOURCE_FILES))
 
     @cached_property
     def _nearby(self) -> Sequence[str]:
@@ -322,7 +372,7 @@ class DotenvLayout:
         while directory != self.search_root and is_within(directory, self.search_root):
             directory = os.path.dirname(directory)
             above.append(directory)
-        for folder in dict.fromkeys([*subfolders[:_MAX_FOLDERS], *self._folders, *above]):
+        for folder in dict.fromkeys([*subfolders[:MAX_FOLDERS], *self._folders, *above]):
             if folder != self.table.directory:
                 yield from _list_folder(folder)[0]
         yield from map(self.resolve_path, self.table.others)
@@ -332,7 +382,7 @@ def _list_folder(folder: str) -> tuple[list[str], list[str]]:
     """The dotenv files, configuration and tests in a folder, and the folders in it that may have more."""
     files, folders, is_tests = [], [], _is_env_or_test_name(os.path.basename(folder).lower())
     with suppress(OSError), os.scandir(folder) as entries:
-        for entry in islice(entries, _MAX_ENTRIES):
+        for entry in islice(entries, MAX_ENTRIES):
             if entry.is_dir(follow_symlinks=False):
                 if should_search_folder(entry.name) and not is_link(entry):
                     folders.append(entry.path)

@@ -26,6 +26,7 @@ class DotenvLoader(NamedTuple):
         keeps_unset: whether ``${NAME}`` stays as literal text if the variable is not set.
         skips_local: whether it leaves out ``.env.local`` in test mode.
         reexpands: whether it expands ``$`` again in a value that it got from the environment.
+        modes: those whose files, such as ``.env.production``, it loads without being given their names.
     """
 
     name: str
@@ -38,6 +39,7 @@ class DotenvLoader(NamedTuple):
     keeps_unset: bool = False
     skips_local: bool = False
     reexpands: bool = False
+    modes: tuple[str, ...] = ()
 
 
 TURBO: Final = "turbo"
@@ -46,6 +48,9 @@ RUNNERS: Final = (TURBO, TOX)
 """Task runners that filter the environment.  The manifest lists them among the loaders, though they load no file."""
 
 UNKNOWN: Final = "unknown"
+
+ANY_MODE: Final = ("*",)
+_USUAL_MODES: Final = ("development", "test", "production")
 
 LOADERS: Final[Mapping[str, DotenvLoader]] = {
     each.name: each
@@ -56,16 +61,18 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
             "dotenv-override", "dotenv with override", "node", expands=False, preloadable=True, overrides=True
         ),
         DotenvLoader("dotenv-parse", "dotenv.parse", "node", expands=False, preloadable=True, ignores_environment=True),
-        DotenvLoader("dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True),
+        DotenvLoader(
+            "dotenv-flow", "dotenv-flow", "node", expands=False, preloadable=True, skips_local=True, modes=ANY_MODE
+        ),
         DotenvLoader("env-cmd", "env-cmd", "env-cmd", expands=False, preloadable=True, overrides=True),
         DotenvLoader("node", "node --env-file", "node", expands=False, preloadable=True),
         DotenvLoader("wrangler", "Wrangler", "dotenv-cli", expands=False, preloadable=True, ignores_environment=True),
         DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True),
         DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True),
         DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True),
-        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True),
-        DotenvLoader("vite", "Vite", "expand", reexpands=True),
-        DotenvLoader("bun", "Bun", "bun", skips_local=True),
+        DotenvLoader("next", "Next.js", "expand", skips_local=True, reexpands=True, modes=_USUAL_MODES),
+        DotenvLoader("vite", "Vite", "expand", reexpands=True, modes=ANY_MODE),
+        DotenvLoader("bun", "Bun", "bun", skips_local=True, modes=_USUAL_MODES),
         # Python
         DotenvLoader("python-dotenv", "python-dotenv", "python"),
         DotenvLoader("python-dotenv-override", "python-dotenv with override", "python", overrides=True),
@@ -77,7 +84,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("uv", "uv --env-file", "dotenvy"),
         # PHP, Ruby, Go, Rust
         DotenvLoader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
-        DotenvLoader("symfony", "Symfony", "symfony", skips_local=True),
+        DotenvLoader("symfony", "Symfony", "symfony", skips_local=True, modes=ANY_MODE),
         DotenvLoader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
         DotenvLoader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
         DotenvLoader("viper", "Viper", "gotenv", ignores_environment=True),
@@ -90,7 +97,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("docker-env-file", "docker --env-file", "docker", expands=False, ignores_environment=True),
         DotenvLoader("shell", "a shell that sources it", "shell", overrides=True),
         DotenvLoader("make", "make", "make", overrides=True, reexpands=True),
-        DotenvLoader(UNKNOWN, "an unknown loader", "python", expands=False),
+        DotenvLoader(UNKNOWN, "an unknown loader", "python", expands=False, modes=ANY_MODE),
     )
 }
 

@@ -56,10 +56,21 @@ class VariableRouter:
         return find_modes(self._argv, self._environment, get_current_directory()) | normalize_modes(self._profiles)
 
     def is_loaded(self, layout: DotenvLayout, file: DotenvFile) -> bool:
-        """Whether a file belongs to one of those modes."""
+        """Whether a file is that of a selected profile, or one that the command evidently loads."""
         from .modes import is_loaded_in
 
-        return is_loaded_in(file.path, layout.table.directory, self.modes)
+        is_in_mode = is_loaded_in(file.path, layout.table.directory, self.modes)
+        if file.mode in self._profiles or not layout.is_unread(file):
+            return is_in_mode
+        name = os.path.basename(file.path)
+        if any(name in word for word in self._argv) or any(each.endswith(name) for each in self._environment.values()):
+            return True
+        # Version 1.5 wrote references without recording the code that loads the file, which may be out of reach.
+        return is_in_mode and (file.has_form("reference") or layout.is_named_in_code(file))
+
+    def may_load(self, layout: DotenvLayout, file: DotenvFile) -> bool:
+        """Whether the command, or a program that it starts, may load a file."""
+        return not layout.is_unread(file) or self.is_loaded(layout, file)
 
     def can_set_directly(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
         """Return whether to set the variable directly, given that the caller has not set it.
@@ -114,7 +125,7 @@ class VariableRouter:
             return False
         competitors = [
             file
-            for file in layout.find_other_files(name, primary)
+            for file in self._find_rivals(layout, name, primary)
             if not (layout.may_override(file) or primary.overrides(file))
         ]
         return bool(competitors) and find_reference_obstacle(layout.loaders, value, has_plain=False) is None
@@ -128,7 +139,7 @@ class VariableRouter:
             is_chosen = (
                 part_file is not None and parse_mode(os.path.basename(part_file.path)) is not None
             )  # with its profile
-            others = () if is_chosen else layout.find_other_files(part, part_file)
+            others = () if is_chosen else self._find_rivals(layout, part, part_file)
             if not all(self._is_unused(layout, file) for file in others):
                 return False
         if not layout.loaders:
@@ -193,11 +204,14 @@ class VariableRouter:
             if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
                 self._warn(f"{_format_path(competitors[0])} sets {part}, but that value is not used to build {name}")
 
+    def _find_rivals(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
+        return [file for file in layout.find_other_files(name, primary) if self.may_load(layout, file)]
+
     def _list_other_files(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         """The other files that set a variable; those that may be hidden count only in their own mode."""
         return [
             file
-            for file in layout.find_other_files(name, primary)
+            for file in self._find_rivals(layout, name, primary)
             if (layout.loaders and not layout.may_override(file)) or self.is_loaded(layout, file)
         ]
 
@@ -235,7 +249,7 @@ class VariableRouter:
         value.
         """
         competitors = [
-            file for file in layout.find_other_files(name, primary) if primary is None or not primary.overrides(file)
+            file for file in self._find_rivals(layout, name, primary) if primary is None or not primary.overrides(file)
         ]
         winners = [
             file.path

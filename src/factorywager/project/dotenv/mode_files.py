@@ -1,0 +1,96 @@
+"""Find out whether a project's code or scripts may load a file such as ``.env.production``.
+
+`run` asks this, so the search is short.  `import` searches the whole project, and records what this one misses.  A
+wrong yes costs only a reference where a comment would do, so any mention of the file counts.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import Final
+
+from ...system.files.descriptor import is_link
+from ..location import is_within
+from .defaults import may_set_defaults, remove_comments
+from .layout import MAX_ENTRIES, MAX_FOLDERS, MAX_SOURCE_FILES, read_source, should_search_folder
+
+_OTHER_SUFFIXES: Final = (".yaml", ".yml", ".json", ".jsonc", ".envrc", "Dockerfile")
+_LIKELY_WORDS: Final = ("env", "conf", "setting", "package.json", "compose")
+
+# A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
+_COMPUTED_NAME: Final = r"""\.env(?<![\w)\]]\.env)(?:\.?(?:[$#]?\{|\$[\w(]|%[sv(])|\.["'`]|["'`]\s*(?:\+|\.\s))"""
+# Dependencies and options that choose a file by mode, where the loader's row in `LOADERS` does not show it.
+_FRAMEWORKS: Final = {
+    "package.json": (
+        r'"(?:@vue/cli-service|@rsbuild/core|@adonisjs/core|nx|gatsby|react-native-dotenv|custom-env)"'
+        r"|\bdotenv\b[^\n]* -c\b"
+    ),
+    "composer.json": r'"laravel/',
+    "Gemfile": r"\b(?:rails|railties)\b",
+}
+_CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
+
+
+def collect_mentions(directory: str, top: str) -> str:
+    """The text of the nearby files that mention dotenv files, for `is_mentioned`."""
+    paths = sorted(_list_sources(directory, top), key=lambda path: not _is_likely(os.path.relpath(path, directory)))
+    texts = []
+    for path in paths[:MAX_SOURCE_FILES]:
+        text = read_source(path)
+        framework = _FRAMEWORKS.get(os.path.basename(path))
+        if (framework and re.search(framework, text)) or ("dotenvx" in text and re.search(_CONVENTION, text)):
+            return ".env.${mode}"
+        if ".env" in text.replace("process.env", ""):
+            texts.append(remove_comments(text))
+    return "\n".join(texts)
+
+
+def is_mentioned(mode: str, mentions: str) -> bool:
+    """Whether the result of `collect_mentions` names the files of a mode, or computes a name that may be theirs."""
+    pattern = rf"\.env(?<![\w)\]]\.env)\.{re.escape(mode)}(?![\w-]|\.(?:example|sample|template))|{_COMPUTED_NAME}"
+    return bool(mentions) and re.search(pattern, mentions) is not None
+
+
+def _is_likely(path: str) -> bool:
+    return os.sep not in path or any(word in path.lower() for word in _LIKELY_WORDS)
+
+
+def _list_sources(directory: str, top: str) -> Iterator[str]:
+    """The code, scripts and configuration in the folders above a folder, and then breadth-first below it."""
+    parent = directory
+    while parent != top and is_within(parent, top):
+        parent = os.path.dirname(parent)
+        yield from _list_folder(parent)[0]
+    pending = deque([directory])
+    for _ in range(MAX_FOLDERS):
+        if not pending:
+            break
+        files, folders = _list_folder(pending.popleft())
+        yield from files
+        pending += folders
+
+
+def _list_folder(folder: str) -> tuple[list[str], list[str]]:
+    files: list[str] = []
+    folders: list[str] = []
+    with suppress(OSError), os.scandir(folder) as entries:
+        for entry in islice(entries, MAX_ENTRIES):
+            if entry.name == "pyvenv.cfg":
+                return [], []
+            if entry.is_dir(follow_symlinks=False):
+                if should_search_folder(entry.name) and not is_link(entry):
+                    folders.append(entry.path)
+            elif _is_source(entry.name):
+                files.append(entry.path)
+    return sorted(files), sorted(folders)
+
+
+def _is_source(name: str) -> bool:
+    if name == "factorywager.toml" or "-lock." in name:
+        return False
+    return may_set_defaults(name) or name.endswith(_OTHER_SUFFIXES)
