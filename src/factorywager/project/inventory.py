@@ -163,6 +163,10 @@ class Inventory:
             ]
         for each in wanted:
             places = [*found[each.variable], *_find_lines(resolver, each)]
+            entries = [place for place in places if place.kind == "store" and (place.ref or place.error)]
+            resolver.dotenv.record_entries(
+                each.variable, [place.ref.service if place.ref else None for place in entries]
+            )
             used = yield from _choose_used(resolver, places)
             self._add([location._replace(is_used=location is used, is_selected=is_selected) for location in places])
 

@@ -229,7 +229,9 @@ class Resolver:
         deadline = Deadline(self._timeout)
 
         def search(declarations: Collection[Declaration]) -> Flow[dict[str, ValueOutcome]]:
-            from_files = self.dotenv.resolve_from_files(declarations) if files_first and self.manifest.dotenvs else {}
+            from_files: dict[str, ValueOutcome] = {}
+            if self.manifest.dotenvs:
+                from_files = yield from self.dotenv.resolve_from_files(self, declarations, files_first)
             rest = [each for each in declarations if each.variable not in from_files]
             return from_files | (
                 yield from self._search(rest, deadline, mint=mint, ask=ask, callers_first=callers_first, unlock=unlock)

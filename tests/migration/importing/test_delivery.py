@@ -156,7 +156,7 @@ def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLin
 
 def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"API_KEY={SECRET}\n"})
-    write(command, {".env.ci": "API_KEY=of-ci\n"})
+    write(command, {".env.ci": "API_KEY=of-ci\n", "ci.sh": "scp .env.ci runner:\n"})
     assert "`hides`" in import_files(command, {}, status=12)
     manifest = read(command, "factorywager.toml").replace("[dotenv]\n", '[dotenv]\nhides = [".env.ci"]\n')
     write(command, {"factorywager.toml": manifest})
@@ -181,13 +181,13 @@ def test_without_a_loader_run_passes_the_settings_as_the_weakest_layer(command: 
         "API_URL": "http://localhost",
         "TEXT": "a\nb {{name}}",
     }
-    assert "API_URL" not in run_env(command, env={"NODE_ENV": "production"})
+    assert run_env(command, env={"NODE_ENV": "production"})["API_URL"] == "http://localhost"
     assert run_env(command, "--only", "PORT") == {"PORT": "3000"}
 
 
 def test_without_a_loader_each_profile_gets_its_own_settings(command: CommandLine) -> None:
     files = {".env": f"API_KEY={SECRET}\nPORT=3000\n", ".env.production": f"API_KEY={OTHER}\nPORT=80\n"}
-    assert "until you run `fw import .env.production`" in import_files(command, files)
+    assert "fw import .env.production" in import_files(command, files)
     assert command("import", ".env.production").status == 0
     assert run_env(command) == {"API_KEY": SECRET, "PORT": "3000"}
     assert run_env(command, "--profile", "production") == {"API_KEY": OTHER, "PORT": "80"}

@@ -44,9 +44,9 @@ def test_get_db_finds_the_settings_that_stayed(command: CommandLine) -> None:
 
 
 def test_only_moves_a_secret_that_another_file_keeps_in_place(command: CommandLine) -> None:
-    files = {**DJANGO, ".env": f"API_KEY={SECRET}\n", ".env.staging": "API_KEY=1\n"}
+    files = {**DJANGO, ".env": f"API_KEY={SECRET}\n", "staging.env": "API_KEY=1\n"}
     assert "`--only NAME`" in import_files(command, files, status=20)
-    assert "now overrides .env.staging" in import_files(command, {}, "--only", "API_KEY")
+    assert "now overrides staging.env" in import_files(command, {}, "--only", "API_KEY")
     assert run_env(command) == {"API_KEY": SECRET}
 
 
@@ -168,7 +168,7 @@ def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("files", "why"),
     [
-        ({**DJANGO, ".env.ci": "API_KEY=1\n"}, "also set in .env.ci, and django-environ does not expand"),
+        ({**DJANGO, "ci/.env": "API_KEY=1\n"}, "also set in ci/.env, and django-environ does not expand"),
         ({**NEXT, ".env": f"API_KEY=pa$word{SECRET}\n"}, "Next.js may alter the special characters"),
         ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
     ],

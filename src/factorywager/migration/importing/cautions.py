@@ -53,9 +53,8 @@ def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iter
         loader = next((each for each in (*literal, *layout.loaders) if each.name != "compose"), layout.loaders[0])
         yield (
             f"always start your app with `fw run`; otherwise {loader.title} sets {join_names(references)} to "
-            f"{'the literal text ${FW_…}' if literal else 'an empty value'}"
+            f"{'the literal text ${FW_…}' if literal else 'an empty value'}{_advise_on_withheld(plan, layout)}"
         )
-    yield from _check_withheld(plan, layout)
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
@@ -207,19 +206,14 @@ def _check_modes(
         )
 
 
-def _check_withheld(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
+def _advise_on_withheld(plan: FolderPlan, layout: DotenvLayout) -> str:
     """`run` sets only the reference's variable for a secret that another dotenv file sets too."""
-    names = [
-        name
-        for name in (move.found.key for move in plan.moves if move.replacement)
-        if (primary := layout.find_primary_file(name)) and primary.lines[name].form == "reference"
-        if not all(map(layout.may_override, layout.find_rivals(name, primary)))
-    ]
-    if names:
-        yield (
-            f"your dotenv loader chooses between several values of {join_names(names)}, so a command that does not "
-            f"use it needs `fw run --only {names[0]}`"
-        )
+    for name in (move.found.key for move in plan.moves if move.is_reference):
+        base = layout.find_base_file(name)
+        is_contested = not all(map(layout.may_override, layout.find_rivals(name, base)))
+        if base is not None and base.lines[name].form == "reference" and is_contested:
+            return f". A command that does not use your dotenv loader needs `fw run --only {name}`"
+    return ""
 
 
 def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:

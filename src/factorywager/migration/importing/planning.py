@@ -328,9 +328,7 @@ class _FolderPlanner:
 
     def _override_other_files(self, file: DotenvFile, name: str, value: str, choice: FormChoice) -> FormChoice:
         """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
-        other_files = [
-            os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)
-        ]
+        other_files = [os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)]
         hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in other_files)])
         table = self._table._replace(hides=list(hides))
         layout = DotenvLayout(table, self._context.top, contents=self._contents)

@@ -11,11 +11,13 @@
     mode_files.py whether code or scripts may load a file such as .env.production
     forms.py      whether a secret's line is a comment or a reference
     routing.py    whether a program gets the plain variable
+    profiles.py   the selected profile's own entries, and its values that cannot reach the program
     settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
     hiding.py     the warning about a line that keeps a stored value from the program
     relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets
+    line_reader.py  the stored values behind the lines of other profiles, files and apps
     preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman
 
 docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.

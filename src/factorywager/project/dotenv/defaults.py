@@ -95,7 +95,8 @@ def find_files_with_defaults(folder: str, names: Collection[str]) -> list[str]:
 def list_setter_warnings(layout: DotenvLayout) -> list[str]:
     """A warning for each file whose value may lose to a stored secret under `run`.  This walks the folder."""
     directory, loaders = layout.table.directory, layout.loaders
-    lines = {name: line for name in layout.table.variables if (line := layout.find_line(name)) and line.refers_to_store}
+    lines = {name: line for name in layout.table.variables if (line := layout.find_base_line(name))}
+    lines = {name: line for name, line in lines.items() if line.refers_to_store and not layout.is_set_by_profile(name)}
     can_refer = bool(loaders) and find_reference_obstacle(loaders, "", has_plain=False) is None
     setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
     found: dict[str, list[str]] = {}

@@ -10,15 +10,14 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import chain, count
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, FactoryWagerError, LockedError, NotFoundError
+from ...errors import ConflictError, FactoryWagerError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
 from ...model.ref import variable_to_entry_name
 from ...model.reference import SCHEME, format_reference
-from ...model.settings import FORWARDED_STORE
-from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from ..outcome import ValueOutcome, ValueStatus
 from .forms import encode_value, find_reference_obstacle, list_needing_preload
-from .lines import get_shadowed_entry_name
+from .line_reader import LineReader, read_first
 from .loaders import TOX, TURBO
 from .preload import add_preloads
 from .routing import VariableRouter
@@ -26,7 +25,6 @@ from .values import read_caller_value
 
 if TYPE_CHECKING:
     from ...flow import Flow
-    from ...operations import Operations
     from ..manifest.compiled import Manifest
     from ..resolver import Resolver
     from .layout import DotenvFile, DotenvLayout
@@ -98,8 +96,6 @@ class DotenvDelivery:
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         self.variables: dict[str, str] = {}
         self.unset: list[str] = []
-        self.declared_elsewhere: set[str] = set()
-        self.protected: list[str] = []
         self.modes: set[str] = set()
         self.services: dict[str, str] = {}
         self._resolver = resolver
@@ -108,7 +104,10 @@ class DotenvDelivery:
         self.router = VariableRouter(
             request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
         )
-        self._other_secrets: list[tuple[str, str]] = []  # the secrets of other profiles, files and apps
+        self._reader = LineReader(request, self.router)
+        self.declared_elsewhere = self._reader.declared
+        self.protected = self._reader.protected
+        self._other_secrets = self._reader.secrets  # the secrets of other profiles, files and apps
         self._from_files: set[str] = set()
         self._need_preload: set[DotenvLoader] = set()
         self._blank: list[str] = []  # the variables whose empty lines decide
@@ -167,21 +166,39 @@ class DotenvDelivery:
             secrets: the values that the program gets.
             kept: the caller's variables that win even without ``callers_first``.
         """
-        dotenv, request = self._resolver.dotenv, self._request
-        if not any(
-            line.form == "value" for each in dotenv.layouts for file in each.files for line in file.lines.values()
-        ):
+        settings = self._choose_settings(secrets)
+        if len(self._resolver.manifest.profiles) > 1:
+            for layout in self._resolver.dotenv.layouts:
+                self._report_undelivered(layout, {**secrets, **self.variables, **settings}, is_member=False)
+        return settings
+
+    def _choose_settings(self, secrets: Mapping[str, str]) -> dict[str, str]:
+        dotenv = self._resolver.dotenv
+        request = self._request
+        if not any(file.has_form("value") for layout in dotenv.layouts for file in layout.files):
             return {}
-        from .settings import expand_settings, is_restricted
+        from .settings import expand_settings, is_left_to_loader, is_restricted
 
         environment = request.environment if request.callers_first else kept or {}
         settings = {
             name: layout
             for name, layout in dotenv.settings.items()
             if name not in environment and name not in self.variables and not is_restricted(name)
-            if name in request.requested or self.router.allows_setting(layout, name)
+            if name in request.requested
+            or (self.router.allows_setting(layout, name) and not is_left_to_loader(layout, name, environment, secrets))
         }
         return expand_settings(settings, environment, secrets)
+
+    def _report_undelivered(self, layout: DotenvLayout, delivered: Mapping[str, str], *, is_member: bool) -> None:
+        from .profiles import report_undelivered
+
+        request = self._request
+
+        def is_wanted(name: str) -> bool:
+            is_set_by_caller = request.callers_first and name in request.environment
+            return request.may_deliver(name) and not is_set_by_caller and name not in self.protected
+
+        report_undelivered(layout, request, delivered, is_wanted, is_member=is_member)
 
     def read_file(self, path: str) -> Flow[dict[str, str]]:
         """The stored values that the comments and references of one imported file stand for."""
@@ -189,7 +206,7 @@ class DotenvDelivery:
             for file in layout.imported:
                 if file.real_path == os.path.realpath(path):
                     lines = [line for line in file.lines.values() if line.form != "value"]
-                    return (yield from self._read_lines(self._resolver, layout, file, lines))
+                    return (yield from self._reader.read_lines(self._resolver, layout, file, lines))
         return {}
 
     def list_secrets_to_mask(self, taken: Collection[str]) -> dict[str, str]:
@@ -237,7 +254,7 @@ class DotenvDelivery:
             ]
             need_reference = [name for name in candidates if self.router.needs_reference(layout, name, values[name])]
             primary_files = [
-                (file, [name for name in need_reference if layout.find_primary_file(name) is file])
+                (file, [name for name in need_reference if layout.find_base_file(name) is file])
                 for file in layout.imported
             ]
             for file, names in primary_files:
@@ -255,9 +272,6 @@ class DotenvDelivery:
     def _should_set_directly(self, layout: DotenvLayout, name: str, value: str) -> bool:
         if name in self._request.requested or self._is_set_by_caller(self._resolver, name):
             return True
-        profiles = self._resolver.manifest.profiles
-        if any(file.mode in profiles and _is_moved(file.lines.get(name)) for file in layout.imported):
-            return True  # the user chose the profile of that file
         line = layout.find_line(name)
         if line is not None and line.is_uncommented_uri and not _select_refs(line, self._resolver.list_entries([name])):
             self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
@@ -268,6 +282,12 @@ class DotenvDelivery:
 
     def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None
+
+    def _is_chosen_by_outer_run(self, line: DotenvLine) -> bool:
+        """Whether a reference's variable holds the value of a profile or store that was selected for an outer run."""
+        request = self._request
+        is_kept = request.callers_first and line.text in request.environment and request.may_deliver(line.name)
+        return is_kept and line.text in self._resolver.inheritance.origins
 
     def _deliver_folder(
         self, resolver: Resolver, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]
@@ -296,8 +316,10 @@ class DotenvDelivery:
                 plain |= yield from self._read_comments(resolver, layout, file)
             # the caller's variable does not replace what the file had: some loaders prefer the file
             unread = [each for each in lines if each.name not in found or self._is_set_by_caller(resolver, each.name)]
-            found |= yield from self._read_lines(resolver, layout, file, unread)
+            found |= yield from self._reader.read_lines(resolver, layout, file, unread)
             for line in lines:
+                if self._is_chosen_by_outer_run(line):
+                    continue
                 self._set_reference(layout, file, line, found.get(line.name), plain)
 
     def _deliver_undeclared(
@@ -331,11 +353,11 @@ class DotenvDelivery:
             value, text = None, f"{name} has a line in the dotenv file, but is not declared in the manifest"
             try:
                 if not (request.is_hook or is_restricted(name)):
-                    value = yield from _read_first(resolver.operations, refs)
+                    value = yield from read_first(resolver.operations, refs)
             except FactoryWagerError as error:
                 text += f", and could not be read: {error.message}"
             if value is None:
-                if line.form != "reference":  # `_read_lines` reports those
+                if line.form != "reference":  # `read_lines` reports those
                     request.advise(f"{text}; run `fw import` to declare it, or remove the line")
                 continue
             found[name] = value
@@ -353,105 +375,10 @@ class DotenvDelivery:
         lines = [line for line in lines if not line.is_shadowed]
         if not lines or not self.router.is_loaded(layout, file):
             return {}
+        lines = [line for line in lines if not layout.is_set_by_profile(line.name)]
         unset = [line for line in lines if not self._is_set_by_caller(resolver, line.name)]
         self.modes.update([file.mode] if unset and file.mode else ())
-        return (yield from self._read_lines(resolver, layout, file, unset))
-
-    def _read_lines(
-        self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile, lines: Sequence[DotenvLine]
-    ) -> Flow[dict[str, str]]:
-        """The stored values that these lines stand for, as far as the program may see them."""
-        self.declared_elsewhere.update(line.name for line in lines)
-        lines = [line for line in lines if self._request.may_deliver(line.name)]
-        if not lines:
-            return {}
-        is_same = file.mode is None and layout.table.directory == resolver.project.directory
-        source = resolver if is_same else resolver.open_directory(layout.table.directory, file.mode)
-        try:
-            if source.manifest.needs_reason and source.operations.caller.reason is None:
-                if self.router.is_loaded(layout, file):
-                    self._request.warn(
-                        f"skipped the secrets in {_format_path(file)}; add `--profile {file.mode} --reason TEXT` "
-                        "to load them"
-                    )
-                return {}
-            declared = source.manifest.declarations
-            for line in lines:
-                if line.name not in declared:
-                    self._request.warn(
-                        f"{_format_path(file)} refers to {line.name}, which is not declared in the manifest"
-                    )
-            lines = [
-                each
-                for each in lines
-                if each.name in declared and declared[each.name].allows_delivery(self._request.level)
-            ]
-            is_needed = file.mode in (None, *resolver.manifest.profiles) or self.router.is_loaded(layout, file)
-            skipped = None if is_needed else list[str]()
-            found = yield from self._resolve(source, [line.name for line in lines if not line.is_shadowed], skipped)
-            for line in lines:
-                if line.is_shadowed:
-                    found |= yield from self._read_shadowed(source, file, line.name, skipped)
-            if skipped:
-                self._request.warn(
-                    f"skipped {', '.join(skipped)} in {_format_path(file)} (protected); add `--profile "
-                    f"{file.mode}` if the "
-                    f"command uses that file"
-                )
-        finally:
-            if not is_same:
-                source.close()
-        self._other_secrets += found.items()
-        return found
-
-    def _read_shadowed(
-        self, resolver: Resolver, file: DotenvFile, name: str, skipped: list[str] | None
-    ) -> Flow[dict[str, str]]:
-        skipped = self.protected if self._request.is_hook else skipped
-        operations = resolver.operations if skipped is None else resolver.operations.locked()
-        entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
-        try:
-            value = yield from _read_first(
-                operations, [Ref(each, entry) for each in resolver.manifest.services_of(name)]
-            )
-        except LockedError as error:
-            if skipped is None or not error.is_protected:
-                raise
-            skipped.append(name)
-            return {}
-        if value is None:
-            self._request.warn(f"the value of {name} in {_format_path(file)} is not in the store")
-        return {} if value is None else {name: value}
-
-    def _resolve(
-        self, resolver: Resolver, names: Sequence[str], skipped: list[str] | None = None
-    ) -> Flow[dict[str, str]]:
-        """Values that this program may not need: a missing one is a warning, and any other problem an error.
-
-        Args:
-            skipped: if given, protected secrets stay locked, and their names are added to it.
-        """
-        if not names:
-            return {}
-        skipped = self.protected if self._request.is_hook else skipped
-        outcomes = yield from resolver.resolve_for_program(names, unlock=skipped is None)
-        if skipped is not None:
-            skipped += [name for name, each in outcomes.items() if each.is_protected]
-            outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
-            if resolver.operations.name == FORWARDED_STORE:  # `fw project ssh` has named what it holds back
-                outcomes = {name: each for name, each in outcomes.items() if each.status is not ValueStatus.FAILED}
-        in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
-        try:
-            resolver.require(outcomes)
-        except NotFoundError:
-            missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
-            folder = os.path.relpath(resolver.manifest.dotenvs[-1].directory)
-            profile = resolver.manifest.profiles[-1]
-            command = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
-            self._request.warn(f"no value for {missing}; run `{command}`{'' if folder == '.' else f' in {folder}'}")
-        finally:
-            values = reveal_and_wipe(outcomes)
-        return {name: value for name, value in values.items() if name not in in_files}
+        return (yield from self._reader.read_lines(resolver, layout, file, unset))
 
     def _set_reference(
         self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]
@@ -465,7 +392,7 @@ class DotenvDelivery:
         if value is None and request.is_hook:
             return  # `run` sets it
         # Where only the plain variable can deliver the value, the routing has said why it is withheld, if it is.
-        is_routed = layout.find_primary_file(name) is file and not (is_changed or line.is_shadowed)
+        is_routed = layout.find_base_file(name) is file and not (is_changed or line.is_shadowed)
         needs_plain = is_routed and find_reference_obstacle(loaders, value or "", has_plain=False) is not None
         has_plain = is_set_by_caller or name in plain or needs_plain
         need_preload = list_needing_preload(loaders, has_plain=has_plain and TURBO not in layout.table.loaders)
@@ -531,12 +458,14 @@ class DotenvDelivery:
             for name in layout.table.variables
             if request.may_deliver(name) and declared[name].allows_delivery(request.level)
         ]
-        values = yield from self._resolve(member, [name for name in names if not _is_value(layout.find_line(name))])
+        has_profile = len(member.manifest.profiles) > 1
+        names = [name for name in names if has_profile or not _is_value(layout.find_line(name))]
+        values = yield from self._reader.resolve_values(member, names)
         self._other_secrets += values.items()
         yield from self._relink(member, values)
         plain: dict[str, str] = {}
         for name, value in values.items():
-            line = layout.find_line(name)
+            line = layout.find_base_line(name)
             is_needed = line is None or line.form != "reference" or _needs_plain(layout)
             if self._is_set_by_caller(member, name):
                 continue
@@ -545,14 +474,9 @@ class DotenvDelivery:
             ):
                 plain[name] = value
         yield from self._deliver_folder(member, layout, values, plain)
+        if has_profile:
+            self._report_undelivered(layout, values, is_member=True)
         return plain
-
-
-def _read_first(operations: Operations, refs: Sequence[Ref]) -> Flow[str | None]:
-    for ref in refs:
-        if (value := (yield from operations.get(ref))) is not None:
-            return operations.text(ref, value)
-    return None
 
 
 def _select_refs(line: DotenvLine, refs: Sequence[Ref]) -> list[Ref]:
@@ -563,10 +487,6 @@ def _select_refs(line: DotenvLine, refs: Sequence[Ref]) -> list[Ref]:
 
 def _needs_plain(layout: DotenvLayout) -> bool:
     return any(not each.expands and not each.preloadable for each in layout.loaders)
-
-
-def _is_moved(line: DotenvLine | None) -> bool:
-    return line is not None and line.refers_to_store
 
 
 def _is_value(line: DotenvLine | None) -> bool:

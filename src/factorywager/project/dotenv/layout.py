@@ -113,6 +113,7 @@ class DotenvLayout:
         self._contents = contents or {}
         self.ignored: str | None = None  # the real path of a file that this process serves itself
         self.profiles: Sequence[str] = ()  # the selected ones, weakest first; set it before any other use
+        self.entry_profiles: dict[str, str] = {}  # the strongest profile with an entry, once `inventory` has looked
         self._sources: dict[str, str] = {}
         self._is_unread: dict[str, bool] = {}
 
@@ -139,6 +140,14 @@ class DotenvLayout:
             if (file := self.read_file(path)) is not None:
                 seen.setdefault(file.real_path, file)
         return list(seen.values())
+
+    @cached_property
+    def selected(self) -> Sequence[DotenvFile]:
+        """The files of the selected profiles, imported or not, the strongest first."""
+        modes = [each for each in reversed(self.profiles) if each != DEFAULT_PROFILE]
+        files = [file for file in self.files if file.mode in modes] if modes else []
+        files = [file for file in files if os.path.dirname(file.path) in self._own_folders]
+        return sorted(files, key=lambda file: (modes.index(file.mode or ""), not file.is_local))
 
     @cached_property
     def examples(self) -> Sequence[DotenvFile]:
@@ -184,7 +193,7 @@ class DotenvLayout:
 
     def reload(self) -> None:
         """Read the dotenv files again when they are next needed."""
-        for name in ("imported", "files", "_primary_files", "_files_by_name"):
+        for name in ("imported", "files", "selected", "_base_files", "_primary_files", "_files_by_name"):
             vars(self).pop(name, None)
         self._is_unread.clear()
 
@@ -192,7 +201,7 @@ class DotenvLayout:
         """Return the layout in which the mode files of these profiles always count, and override the others."""
         if not (modes := [each for each in reversed(profiles) if each != DEFAULT_PROFILE]):
             return self
-        folders = {os.path.dirname(self.resolve_path(file)) for file in self.table.files}
+        folders = self._own_folders
         mode_files = [file for file in self.files if file.mode in modes and os.path.dirname(file.path) in folders]
         mode_files.sort(key=lambda file: (modes.index(file.mode or ""), not file.is_local))
         layout = DotenvLayout(self.table, self.search_root)
@@ -200,18 +209,43 @@ class DotenvLayout:
         layout.imported = [*(file._replace(mode=None) for file in mode_files), *self.imported]
         return layout
 
+    def deselect_profiles(self) -> DotenvLayout:
+        """Return the layout that a program without a profile has."""
+        return DotenvLayout(self.table, self.search_root, self._folders, self._contents) if self.selected else self
+
     def resolve_path(self, relative: str) -> str:
         """Return the absolute path for a relative one from the table."""
         return os.path.normpath(os.path.join(self.table.directory, relative))
 
     def find_primary_file(self, name: str) -> DotenvFile | None:
-        """Return the highest-precedence imported file that sets a variable in every mode.
-
-        A file with the line of a moved secret is preferred.
-
-        A value that the user has put in a secret's place in the file of a selected profile comes before that.
-        """
+        """Return the file whose line decides on a variable: that of a selected profile, or else `find_base_file`."""
         return self._primary_files.get(name)
+
+    def find_base_file(self, name: str) -> DotenvFile | None:
+        """Return the strongest imported file that sets a variable in every mode, preferring a moved secret's line."""
+        return self._base_files.get(name)
+
+    def find_base_line(self, name: str) -> DotenvLine | None:
+        """Return the variable's line in `find_base_file`, which is the one that every loader sees."""
+        base = self.find_base_file(name)
+        return None if base is None else base.lines[name]
+
+    def is_set_by_profile(self, name: str) -> bool:
+        """Whether a selected profile has a line or an entry of its own for a variable."""
+        primary = self.find_primary_file(name)
+        return self.is_overridden_by_entry(name) or (primary is not None and primary.mode is not None)
+
+    def is_overridden_by_entry(self, name: str, file: DotenvFile | None = None) -> bool:
+        """Whether a variable has an entry in a stronger profile than that of a file, by default its primary one."""
+        profile = self.entry_profiles.get(name, DEFAULT_PROFILE)
+        if profile == DEFAULT_PROFILE:
+            return False
+        file = file or self.find_primary_file(name)
+        if file is None or file.mode is None:
+            return True
+        if file.mode == profile and name in file.lines and file not in self.imported:
+            return not file.lines[name].text.strip("'\"")  # a committed file that only lists the name
+        return self.profiles.index(profile) > self.profiles.index(file.mode)
 
     def find_line(self, name: str) -> DotenvLine | None:
         """Return the variable's line in its primary file; see `find_primary_file`."""
@@ -343,12 +377,13 @@ class DotenvLayout:
 
     @cached_property
     def _primary_files(self) -> Mapping[str, DotenvFile]:
+        return {**self._base_files, **{name: file for file in reversed(self.selected) for name in file.lines}}
+
+    @cached_property
+    def _base_files(self) -> Mapping[str, DotenvFile]:
         files = [file for file in reversed(self.imported) if file.mode is None]
         moved = {name: file for file in files for name, line in file.lines.items() if line.form != "value"}
-        chosen = [file for profile in self.profiles for file in reversed(self.imported) if file.mode == profile]
-        last = {name: file for file in chosen for name in self.table.variables if name in file.lines}
-        edited = {name: file for name, file in last.items() if not file.lines[name].refers_to_store and self.is_set_up}
-        return {name: file for file in files for name in file.lines} | moved | edited
+        return {name: file for file in files for name in file.lines} | moved
 
     @cached_property
     def _files_by_name(self) -> Mapping[str, Sequence[DotenvFile]]:

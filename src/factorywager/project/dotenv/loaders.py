@@ -124,6 +124,11 @@ def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | Non
     return texts.pop() if len(texts) == 1 else None
 
 
+def is_expanded_again(loaders: Iterable[DotenvLoader], value: str) -> bool:
+    """Whether a loader alters a value from the environment, if one of its files has a line for the variable."""
+    return "$" in value and any(each.reexpands for each in loaders)
+
+
 def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:
     if any(text in value for text in _ALTERED_BY_SYNTAX.get(loader.syntax, ())):
         return None

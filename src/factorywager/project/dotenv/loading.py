@@ -13,7 +13,8 @@ from ...system.files.reading import read_regular_file
 from ..location import is_within
 from .delivery import DeliveryRequest, DotenvDelivery
 from .layout import MAX_DOTENV_BYTES
-from .values import has_1password_reference
+from .settings import expand_settings
+from .values import collect_dependencies, has_1password_reference
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -45,7 +46,7 @@ def load_variables(
         CorruptError: a file is not a dotenv file.
     """
     yield from delivery.compute_variables(values)
-    variables = dict(delivery.variables)
+    variables = {**_read_profile_settings(resolver, {} if override else environment, values), **delivery.variables}
     outer = {name: value for name, value in environment.items() if name not in delivery.unset}
     for layout in reversed(resolver.dotenv.layouts):
         for file in layout.select_modes(resolver.manifest.profiles).imported:
@@ -55,7 +56,7 @@ def load_variables(
             for name, text in read_values(
                 read_regular_file(file.real_path, MAX_DOTENV_BYTES), os.path.relpath(file.path), known
             ).items():
-                is_skipped = any(
+                is_skipped = not layout.is_set_by_profile(name) and any(
                     delivery.router.is_loaded(layout, each) for each in layout.find_other_files(name, file)
                 )
                 if not is_skipped and (override or name not in environment or name in delivery.unset):
@@ -66,3 +67,17 @@ def load_variables(
                     ):
                         variables.setdefault(name, values.get(name, text) if is_secret else text)
     return variables
+
+
+def _read_profile_settings(
+    resolver: Resolver, environment: Mapping[str, str], secrets: Mapping[str, str]
+) -> dict[str, str]:
+    """The settings that a selected profile sets or has a part of; no file can be read by itself for these."""
+    if len(resolver.manifest.profiles) == 1:
+        return {}
+    settings = {
+        name: layout
+        for name, layout in resolver.dotenv.settings.items()
+        if name not in environment and any(map(layout.is_set_by_profile, collect_dependencies(layout, [name])))
+    }
+    return expand_settings(settings, environment, secrets)

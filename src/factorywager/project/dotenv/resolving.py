@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property
+from itertools import cycle
 from typing import TYPE_CHECKING
 
 from ...model import Secret
 from ...model.reference import is_reference
 from ...system.repositories import find_worktree_root
 from ..location import get_current_directory
-from ..manifest.compiled import Declaration
+from ..manifest.compiled import DEFAULT_PROFILE, Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .forms import is_store_first
 from .layout import DotenvFile, DotenvLayout
@@ -20,6 +21,7 @@ from .values import DotenvExpander, collect_dependencies, list_used_variables, o
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..project import Project
+    from ..resolver import Resolver
     from .lines import DotenvLine
 
 _CALLER = "the environment"
@@ -62,14 +64,14 @@ class DotenvSources:
         """The layout that has each setting, with the mode files of the selected profiles over the base files."""
         from .settings import find_settings
 
-        return find_settings((layout.select_modes(self._profiles) for layout in self.layouts), self._declarations)
+        return find_settings(self.layouts, self._declarations)
 
     def read_caller_value(self, name: str) -> str | None:
         """The caller's value, if it wins over the stored one."""
         layout = self.layout_by_variable.get(name)
         if layout is None or name not in self._environment:
             return None
-        line = layout.find_line(name)
+        line = layout.find_base_line(name)
         if is_store_first(layout.loaders) and line is not None and line.form == "comment":
             return None
         return read_caller_value(layout, name, self._environment)
@@ -97,13 +99,15 @@ class DotenvSources:
         primary = None if layout is None else layout.find_primary_file(name)
         if layout is None or primary is None or not overrides_stored_value(layout, primary.lines[name]):
             return None
-        is_moved = any(name in file.lines and file.lines[name].refers_to_store for file in self._list_active(layout))
-        return None if is_moved and primary.mode is None else primary  # the user chose the profile of that file
+        return primary
 
     def find_disabling_file(self, name: str) -> DotenvFile | None:
         """The file in which the user has switched a secret off, by commenting its line out."""
-        files = self._list_active(self.layout_by_variable[name]) if name in self.layout_by_variable else []
+        if (layout := self.layout_by_variable.get(name)) is None:
+            return None
+        files = self._list_active(layout)
         lacking = [file for file in files if name not in file.lines and name in file.text]
+        lacking = [file for file in lacking if not layout.is_overridden_by_entry(name, file)]
         disabled_in = next((file for file in lacking if name in file.disabled), None)
         if disabled_in is None or disabled_in.mode is not None:
             return disabled_in
@@ -133,15 +137,38 @@ class DotenvSources:
             return None
         return f"it is empty in {files[0].format_location(name)}" if files else "your dotenv file does not use it"
 
-    def resolve_from_files(self, declarations: Iterable[Declaration]) -> dict[str, ValueOutcome]:
-        """The outcomes of the variables that a file decides on, so that no source is asked; `complete` reads them."""
-        decided = [
-            each
-            for each in declarations
-            if self.find_overriding_file(each.variable) or self.find_disabling_file(each.variable)
-        ]
+    def resolve_from_files(
+        self, resolver: Resolver, declarations: Collection[Declaration], files_first: bool
+    ) -> Flow[dict[str, ValueOutcome]]:
+        """The outcomes of the variables that a file decides on, so that no source is asked; `complete` reads them.
+
+        Args:
+            files_first: see `Resolver.resolve_all`.  Without it, a profile's line still replaces an inherited value.
+        """
+        if len(self._profiles) > 1:
+            from .profiles import find_own_entries
+
+            yield from find_own_entries(resolver, [each.variable for each in declarations])
+        is_decided = self._is_decided_by_line if files_first else self._replaces_inherited_entry
+        decided = [each for each in declarations if is_decided(each.variable)]
         unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
-        return unset | self.resolve_from_caller(decided)
+        return unset | self.resolve_from_caller(decided if files_first else ())
+
+    def record_entries(self, name: str, services: Collection[str | None]) -> None:
+        """Remember the strongest profile that has an entry for a variable.
+
+        Args:
+            services: those that have one; ``None`` for a store that failed.  In a developer's checkout, that counts as
+                an entry of the selected profile, so that the error is shown instead of a development value.
+        """
+        if len(self._profiles) == 1 or (layout := self.layout_by_variable.get(name)) is None:
+            return
+        strongest_first = list(reversed(self._profiles))
+        profile_by_service = dict(zip(self._manifest.services_of(name), cycle(strongest_first)))
+        profiles = [profile for service, profile in profile_by_service.items() if service in services]
+        if None in services and layout.is_set_up:
+            profiles.append(strongest_first[0])
+        layout.entry_profiles[name] = min(profiles, key=strongest_first.index, default=DEFAULT_PROFILE)
 
     def relax_absent(self, outcomes: dict[str, ValueOutcome]) -> None:
         """Mark missing variables as optional if a program can do without them."""
@@ -225,8 +252,16 @@ class DotenvSources:
         finally:
             wipe_outcomes(extra)
 
+    def _is_decided_by_line(self, name: str) -> bool:
+        return bool(self.find_overriding_file(name) or self.find_disabling_file(name))
+
+    def _replaces_inherited_entry(self, name: str) -> bool:
+        if len(self._profiles) == 1 or (file := self.find_overriding_file(name)) is None:
+            return False
+        return file.mode not in (None, self.layout_by_variable[name].entry_profiles.get(name))
+
     def _list_active(self, layout: DotenvLayout) -> list[DotenvFile]:
-        return [file for file in layout.imported if file.mode is None or file.mode in self._profiles]
+        return [*layout.selected, *(file for file in layout.imported if file.mode is None)]
 
     def _needs_completion(self, name: str, outcome: ValueOutcome) -> bool:
         if name not in self.layout_by_variable:

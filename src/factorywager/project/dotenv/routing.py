@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
-from .file_names import LOCAL_SUFFIX, parse_mode
+from .file_names import LOCAL_SUFFIX
 from .forms import choose_form, find_reference_obstacle, is_store_first
 from .loaders import UNKNOWN
 from .values import collect_dependencies, has_1password_reference, is_sample, list_used_variables, unquote_template
@@ -82,6 +82,10 @@ class VariableRouter:
             ConflictError: a loader would alter the stored value that replaces a sample.
         """
         primary = layout.find_primary_file(name)
+        if layout.is_set_by_profile(name):
+            if primary is not None and not is_stored:
+                self._mention_plaintext(layout, primary, primary.lines[name], value)
+            return True
         if primary is None:
             return self._allows_override(layout, name, None)
         line = primary.lines[name]
@@ -115,7 +119,7 @@ class VariableRouter:
 
     def needs_reference(self, layout: DotenvLayout, name: str, value: str) -> bool:
         """Whether a variable's comment should be a reference, because another dotenv file has come to set it too."""
-        primary = layout.find_primary_file(name)
+        primary = layout.find_base_file(name)
         if (
             primary is None
             or primary.lines[name].form != "comment"
@@ -126,7 +130,7 @@ class VariableRouter:
         competitors = [
             file
             for file in self._find_rivals(layout, name, primary)
-            if not (layout.may_override(file) or primary.overrides(file))
+            if not (layout.may_override(file) or primary.overrides(file) or file in layout.selected)
         ]
         return bool(competitors) and find_reference_obstacle(layout.loaders, value, has_plain=False) is None
 
@@ -134,16 +138,18 @@ class VariableRouter:
         """Whether to set a setting: only if that hides no other file, and no loader would yield something else."""
         primary = layout.find_primary_file(name)
         assert primary is not None
-        for part in collect_dependencies(layout, [name]):
-            part_file = layout.find_primary_file(part)
-            is_chosen = (
-                part_file is not None and parse_mode(os.path.basename(part_file.path)) is not None
-            )  # with its profile
-            others = () if is_chosen else self._find_rivals(layout, part, part_file)
-            if not all(self._is_unused(layout, file) for file in others):
+        if primary.mode is not None:
+            return True
+        parts = collect_dependencies(layout, [name])
+        profile_parts = set(filter(layout.is_set_by_profile, parts))
+        for part in parts - profile_parts:
+            rivals = self._find_rivals(layout, part, layout.find_primary_file(part))
+            if not all(self._is_unused(layout, file) for file in rivals):
                 return False
         if not layout.loaders:
             return not self._find_test_setter(layout, name)
+        if profile_parts:  # some loaders look for the parts only in the file
+            return not layout.find_default_setters(name)
         from .modes import MODE_NAMES, TEST
 
         # Test runners and build tools set a mode and other defaults, unless the variable is set already.
@@ -201,6 +207,8 @@ class VariableRouter:
     def warn_of_ignored_inputs(self, layout: DotenvLayout, name: str, parts: Collection[str]) -> None:
         """Warn if another file sets a part of a stored template: the value is built before any loader runs."""
         for part in collect_dependencies(layout, parts):
+            if layout.is_set_by_profile(part):
+                continue
             if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
                 self._warn(f"{_format_path(competitors[0])} sets {part}, but that value is not used to build {name}")
 
@@ -293,17 +301,10 @@ class VariableRouter:
     def _can_set_from_line(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
         loaders, parts = layout.loaders, collect_dependencies(layout, [line.name])
-        is_built = bool(list_used_variables(line.text)) and not line.text.startswith("'")
-        if (
-            not is_built
-            and not is_sample(layout, line)
-            and choose_form(layout, primary, line.name, value).form != "value"
-        ):
-            self._mention(
-                f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
-                f"`fw import {_format_path(primary)}` to move it to the store"
-            )
-        for part in parts:
+        is_built = _is_built(line)
+        self._mention_plaintext(layout, primary, line, value)
+        profile_parts = set(filter(layout.is_set_by_profile, parts))
+        for part in parts - profile_parts:
             part_file = layout.find_primary_file(part)
             if self._list_other_files(layout, part, part_file) or (
                 part_file is not None and self._is_skipped(layout, part_file)
@@ -311,6 +312,8 @@ class VariableRouter:
                 return False
         if not loaders:
             return not self._find_test_setter(layout, line.name)
+        if profile_parts:  # some loaders look for the parts only in the file
+            return not self._list_setters(layout, line.name)
         if any(each.name == UNKNOWN for each in loaders):
             return is_built  # it may look for its parts only in the file
         return (
@@ -319,6 +322,18 @@ class VariableRouter:
             and not any(part != line.name and part in self._environment for part in parts)
             and not self._list_setters(layout, line.name)
         )
+
+    def _mention_plaintext(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> None:
+        if _is_built(line) or is_sample(layout, line) or choose_form(layout, primary, line.name, value).form == "value":
+            return
+        self._mention(
+            f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
+            f"`fw import {_format_path(primary)}` to move it to the store"
+        )
+
+
+def _is_built(line: DotenvLine) -> bool:
+    return bool(list_used_variables(line.text)) and not line.text.startswith("'")
 
 
 def _format_path(file: DotenvFile) -> str:

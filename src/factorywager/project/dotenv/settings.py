@@ -15,6 +15,7 @@ from ..location import is_within
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
 from .layout import MAX_DOTENV_BYTES
+from .loaders import is_expanded_again
 from .values import DotenvExpander, collect_dependencies, has_1password_reference
 
 if TYPE_CHECKING:
@@ -28,7 +29,7 @@ def find_settings(layouts: Iterable[DotenvLayout], declared: Collection[str]) ->
     return {
         name: layout
         for layout in layouts
-        for file in layout.imported
+        for file in (*layout.selected, *layout.imported)
         for name, line in file.lines.items()
         if line.form == "value" and name not in declared
         if layout.find_primary_file(name) is file
@@ -52,13 +53,25 @@ def expand_settings(
         assert file is not None
         if value is None and is_within(file.real_path, layout.search_root):
             if file.path not in parsed:
-                parsed[file.path] = _parse(file, {**environment, **secrets})
+                inherited = _read_inherited(layout, file, expanders[layout])
+                parsed[file.path] = _parse(file, {**inherited, **environment, **secrets})
             value = parsed[file.path].get(name)
         if value is not None and not (
             "\0" in value or SCHEME in file.lines[name].text or has_1password_reference(value)
         ):
             found[name] = value
     return found
+
+
+def is_left_to_loader(
+    layout: DotenvLayout, name: str, environment: Mapping[str, str], secrets: Mapping[str, str]
+) -> bool:
+    """Whether loaders differ on a line of a profile's file, and the project's loader can read that file itself."""
+    primary = layout.find_primary_file(name)
+    if primary is None or primary.mode is None or not layout.loaders or layout.is_unread(primary):
+        return False
+    value = DotenvExpander(layout, environment, secrets.get).read(name)
+    return value is None or is_expanded_again(layout.loaders, value)
 
 
 def is_restricted(name: str) -> bool:
@@ -113,6 +126,12 @@ def read_settings(
             outcome = outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=source)
         outcomes[name] = outcome
     return outcomes
+
+
+def _read_inherited(layout: DotenvLayout, file: DotenvFile, expander: DotenvExpander) -> dict[str, str]:
+    """The values in other files from which the lines of a profile's file are built."""
+    parts = collect_dependencies(layout, file.lines) - file.lines.keys() if file.mode is not None else ()
+    return {name: value for name in parts if (value := expander.read(name)) is not None}
 
 
 def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str]:

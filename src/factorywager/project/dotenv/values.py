@@ -73,13 +73,15 @@ def read_caller_value(layout: DotenvLayout, name: str, environment: Mapping[str,
     value = environment.get(name)
     if value is None or value.startswith(SCHEME):
         return None
-    line = layout.find_line(name)
+    line = layout.find_base_line(name)
     if line is None or line.form == "comment":
         return value
     if line.form == "reference":
         return None if value in ("", f"${{{line.text}}}") else value
-    if "$" in line.text and value in (unquote_template(line.text), DotenvExpander(layout, {}, lambda _: "").read(name)):
-        return None
+    if "$" in line.text:
+        without_secrets = DotenvExpander(layout.deselect_profiles(), {}, lambda _: "").read(name)
+        if value in (unquote_template(line.text), without_secrets):
+            return None
     return None if "FW_" in value and "${" in value else value
 
 
@@ -182,7 +184,7 @@ def _is_later(file: DotenvFile, part: str, name: str) -> bool:
 
 def overrides_stored_value(layout: DotenvLayout, line: DotenvLine) -> bool:
     """Whether a line's own value wins over the stored one.  An unedited sample does only after `import` or `setup`."""
-    if line.refers_to_store or has_1password_reference(line.text):
+    if line.refers_to_store or has_1password_reference(line.text) or layout.is_overridden_by_entry(line.name):
         return False
     if layout.is_set_up or not is_sample(layout, line):
         return True

@@ -59,6 +59,8 @@ def _is_delivered_as_stored(session: Session, name: str, declaration: Declaratio
         )  # the whole entry is meant
     if session.options.store is not None and session.store != FORWARDED_STORE:
         return True
+    if manifest.dotenvs and manifest.select_service(entry_ref.service) != entry_ref.service:
+        return False  # the profile's dotenv file may replace the inherited value
     kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
     is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, entry_ref.name)
     return is_first and session.store != FORWARDED_STORE

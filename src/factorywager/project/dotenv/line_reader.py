@@ -1,0 +1,146 @@
+"""Read the stored values behind the lines of other profiles, files and apps, which a program may not need."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from ...errors import LockedError, NotFoundError
+from ...model import Ref
+from ...model.settings import FORWARDED_STORE
+from ..outcome import ValueStatus, reveal_and_wipe
+from .lines import get_shadowed_entry_name
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...operations import Operations
+    from ..resolver import Resolver
+    from .delivery import DeliveryRequest
+    from .layout import DotenvFile, DotenvLayout
+    from .lines import DotenvLine
+    from .routing import VariableRouter
+
+
+class LineReader:
+    """Reads values for one delivery.
+
+    Attributes:
+        secrets: the names and values that `read_lines` has returned.
+        declared: the names that it was asked for.
+        protected: the variables that were skipped for a shell, whose hook never prompts.
+    """
+
+    def __init__(self, request: DeliveryRequest, router: VariableRouter) -> None:
+        self.secrets: list[tuple[str, str]] = []
+        self.declared: set[str] = set()
+        self.protected: list[str] = []
+        self._request = request
+        self._router = router
+
+    def read_lines(
+        self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile, lines: Sequence[DotenvLine]
+    ) -> Flow[dict[str, str]]:
+        """The stored values that these lines stand for, as far as the program may see them."""
+        self.declared.update(line.name for line in lines)
+        lines = [line for line in lines if self._request.may_deliver(line.name)]
+        if not lines:
+            return {}
+        is_same = file.mode is None and layout.table.directory == resolver.project.directory
+        source = resolver if is_same else resolver.open_directory(layout.table.directory, file.mode)
+        try:
+            if source.manifest.needs_reason and source.operations.caller.reason is None:
+                if self._router.is_loaded(layout, file):
+                    self._request.warn(
+                        f"skipped the secrets in {os.path.relpath(file.path)}; add "
+                        f"`--profile {file.mode} --reason TEXT` to load them"
+                    )
+                return {}
+            declared = source.manifest.declarations
+            for line in lines:
+                if line.name not in declared:
+                    self._request.warn(
+                        f"{os.path.relpath(file.path)} refers to {line.name}, which is not declared in the manifest"
+                    )
+            lines = [
+                each
+                for each in lines
+                if each.name in declared and declared[each.name].allows_delivery(self._request.level)
+            ]
+            is_needed = file.mode in (None, *resolver.manifest.profiles) or self._router.is_loaded(layout, file)
+            skipped = None if is_needed else list[str]()
+            found = yield from self.resolve_values(
+                source, [line.name for line in lines if not line.is_shadowed], skipped
+            )
+            for line in lines:
+                if line.is_shadowed:
+                    found |= yield from self._read_shadowed(source, file, line.name, skipped)
+            if skipped:
+                self._request.warn(
+                    f"skipped {', '.join(skipped)} in {os.path.relpath(file.path)} (protected); add `--profile "
+                    f"{file.mode}` if the "
+                    f"command uses that file"
+                )
+        finally:
+            if not is_same:
+                source.close()
+        self.secrets += found.items()
+        return found
+
+    def _read_shadowed(
+        self, resolver: Resolver, file: DotenvFile, name: str, skipped: list[str] | None
+    ) -> Flow[dict[str, str]]:
+        skipped = self.protected if self._request.is_hook else skipped
+        operations = resolver.operations if skipped is None else resolver.operations.locked()
+        entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
+        try:
+            value = yield from read_first(
+                operations, [Ref(each, entry) for each in resolver.manifest.services_of(name)]
+            )
+        except LockedError as error:
+            if skipped is None or not error.is_protected:
+                raise
+            skipped.append(name)
+            return {}
+        if value is None:
+            self._request.warn(f"the value of {name} in {os.path.relpath(file.path)} is not in the store")
+        return {} if value is None else {name: value}
+
+    def resolve_values(
+        self, resolver: Resolver, names: Sequence[str], skipped: list[str] | None = None
+    ) -> Flow[dict[str, str]]:
+        """Values that this program may not need: a missing one is a warning, and any other problem an error.
+
+        Args:
+            skipped: if given, protected secrets stay locked, and their names are added to it.
+        """
+        if not names:
+            return {}
+        skipped = self.protected if self._request.is_hook else skipped
+        outcomes = yield from resolver.resolve_for_program(names, unlock=skipped is None)
+        if skipped is not None:
+            skipped += [name for name, each in outcomes.items() if each.is_protected]
+            outcomes = {name: each for name, each in outcomes.items() if not each.is_protected}
+            if resolver.operations.name == FORWARDED_STORE:  # `fw project ssh` has named what it holds back
+                outcomes = {name: each for name, each in outcomes.items() if each.status is not ValueStatus.FAILED}
+        in_files = {name for name, outcome in outcomes.items() if resolver.dotenv.is_from_file(outcome)}
+        in_files = {name for name in in_files if not resolver.dotenv.layout_by_variable[name].is_set_by_profile(name)}
+        try:
+            resolver.require(outcomes)
+        except NotFoundError:
+            missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
+            folder = os.path.relpath(resolver.manifest.dotenvs[-1].directory)
+            profile = resolver.manifest.profiles[-1]
+            command = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
+            self._request.warn(f"no value for {missing}; run `{command}`{'' if folder == '.' else f' in {folder}'}")
+        finally:
+            values = reveal_and_wipe(outcomes)
+        return {name: value for name, value in values.items() if name not in in_files}
+
+
+def read_first(operations: Operations, refs: Sequence[Ref]) -> Flow[str | None]:
+    """The value of the first of these entries that exists."""
+    for ref in refs:
+        if (value := (yield from operations.get(ref))) is not None:
+            return operations.text(ref, value)
+    return None

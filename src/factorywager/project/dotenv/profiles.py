@@ -1,0 +1,103 @@
+"""The selected profile decides: its values override the files that every mode loads, whatever the loader reads."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from .loaders import is_expanded_again
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ..resolver import Resolver
+    from .delivery import DeliveryRequest
+    from .layout import DotenvLayout
+
+
+def find_own_entries(resolver: Resolver, names: Iterable[str]) -> Flow[None]:
+    """Record which variables have an entry in a selected profile, where a dotenv line would win otherwise."""
+    layouts = resolver.dotenv.layout_by_variable
+    if contested := [name for name in names if name in layouts and _is_contested(resolver, layouts[name], name)]:
+        from ..inventory import take_inventory
+
+        inventory = yield from take_inventory(resolver, contested, everywhere=False, callers_first=False)
+        inventory.close()
+
+
+def report_undelivered(
+    layout: DotenvLayout,
+    request: DeliveryRequest,
+    delivered: Mapping[str, str],
+    is_wanted: Callable[[str], bool],
+    *,
+    is_member: bool,
+) -> None:
+    """Name each value of the selected profile that may not reach the program.
+
+    Args:
+        delivered: the variables that it gets.
+        is_wanted: whether a variable is meant for it, and the caller has not set it.
+        is_member: whether the layout is that of an app below, whose settings `run` does not pass.
+    """
+    names = dict.fromkeys([*(name for file in layout.selected for name in file.lines), *layout.entry_profiles])
+    lost: dict[str, list[str]] = {}  # by problem
+    left_to_loader: dict[str, list[str]] = {}  # by file
+    for name in names:
+        if not is_wanted(name) or not layout.is_set_by_profile(name):
+            continue
+        problem = next(_list_problems(layout, name, delivered.get(name), is_member=is_member), None)
+        if problem is None:
+            continue
+        primary = layout.find_primary_file(name)
+        if primary is None or primary.mode is None or layout.is_unread(primary):
+            lost.setdefault(problem, []).append(name)
+        else:
+            left_to_loader.setdefault(os.path.relpath(primary.path), []).append(name)
+    for problem, variables in lost.items():
+        request.warn(f"your app does not get the profile's {', '.join(variables)}: {problem}")
+    for path, variables in left_to_loader.items():
+        if request.mention is not None:
+            request.mention(f"your app gets {', '.join(variables)} from {path} only if it loads that file")
+
+
+def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
+    if name in layout.entry_profiles:
+        return False
+    primary = layout.find_primary_file(name)
+    if resolver.dotenv.find_disabling_file(name) is not None:
+        return True
+    if primary is not None and primary.mode is not None:
+        return not primary.lines[name].refers_to_store
+    has_line = primary is not None and primary.lines[name].form != "comment"
+    is_part = any(f"${name}" in file.text or f"${{{name}" in file.text for file in layout.imported)
+    return has_line or is_part or bool(layout.find_rivals(name, primary))
+
+
+def _list_problems(layout: DotenvLayout, name: str, value: str | None, *, is_member: bool) -> Iterator[str]:
+    """Why a program does not get a profile's value, as clauses with advice."""
+    from .settings import is_restricted
+
+    base = layout.find_base_file(name)
+    base_line = None if base is None else base.lines[name]
+    line = layout.find_line(name)
+    is_written = line is not None and line.form == "value" and not layout.is_overridden_by_entry(name)
+    if is_written and line is not None and base_line is not None and base_line.text == line.text:
+        return  # the loader reads the same line, and its parts are reported by themselves
+    if value is None and is_written and is_restricted(name):
+        yield "`fw run` takes no variable from a file that can make commands run other code; set it in your shell"
+    elif value is None and is_written and is_member:
+        yield f"run the command in {os.path.relpath(layout.table.directory)}"
+    elif value is None and is_written:
+        yield "dotenv loaders differ on such a line; write each part as ${NAME}, and define it further up"
+    if value is None or (base_line is not None and base_line.form == "reference"):
+        return
+    has_value = base_line is not None and base_line.form == "value"
+    where = ".env" if base is None else os.path.relpath(base.path)
+    if has_value and is_expanded_again(layout.loaders, value):
+        yield f"your dotenv loader would expand its $, because {where} sets it too; remove that line"
+    for loader in layout.loaders:
+        if loader.ignores_environment:
+            yield f"{loader.title} reads only {where}; give it the result of `fw export --format dotenv` instead"
+        elif loader.overrides and has_value:
+            yield f"{loader.title} prefers {where}; load that file without overriding the environment"

@@ -1,0 +1,192 @@
+"""A file such as ``.env.production`` is a profile: it decides when it is selected, and changes nothing otherwise."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from migration.importing.workshop import DJANGO, NEXT, OTHER, SECRET, find_reference, import_files, read, run_env, write
+
+NODE = {"package.json": '{"dependencies": {"dotenv": "17"}}'}
+PYTHON = {"requirements.txt": "python-dotenv\n"}
+BASE = {".env": f"STRIPE_KEY={SECRET}\nPORT=3000\n"}
+PRODUCTION = {".env.production": f"STRIPE_KEY={OTHER}\nPORT=80\n"}
+DEVELOPMENT_VALUES = {"STRIPE_KEY": SECRET, "PORT": "3000"}
+PRODUCTION_VALUES = {"STRIPE_KEY": OTHER, "PORT": "80"}
+LOADS_BY_MODE = 'require("dotenv").config({ path: [`.env.${process.env.STAGE}`, ".env"] });\n'
+
+
+def set_value(command: CommandLine, name: str, value: str, profile: str) -> None:
+    done = command("set", name, "--profile", profile, stdin=value.encode())
+    assert done.status == 0, done.err
+
+
+def add_profiles(command: CommandLine, text: str = 'production = { inherits = ["default"] }') -> None:
+    write(command, {"factorywager.toml": f"{read(command, 'factorywager.toml')}\n[profiles]\n{text}\n"})
+
+
+@pytest.mark.parametrize("order", [".env, .env.production", ".env.production, .env", ".env .env.production"])
+@pytest.mark.parametrize("loader", [NODE, DJANGO], ids=["dotenv", "django-environ"])
+def test_importing_a_profile_leaves_plain_run_alone(command: CommandLine, loader: dict[str, str], order: str) -> None:
+    write(command, loader | BASE | PRODUCTION)
+    for files in order.split(", "):
+        import_files(command, {}, *files.split())
+    assert run_env(command) == DEVELOPMENT_VALUES
+    assert run_env(command, env={"NODE_ENV": "production"}) == {**DEVELOPMENT_VALUES, "NODE_ENV": "production"}
+    assert run_env(command, "--profile", "production") == PRODUCTION_VALUES
+    assert "warning" not in command("check").err
+
+
+@pytest.mark.parametrize(("loader", "file"), [(NODE, ".env.production"), (NEXT, ".env.staging")], ids=["node", "next"])
+def test_a_file_that_appears_leaves_plain_run_alone(command: CommandLine, loader: dict[str, str], file: str) -> None:
+    import_files(command, loader | BASE)
+    before = read(command, ".env")
+    write(command, {file: PRODUCTION[".env.production"], "app.js": "// not .env.staging\nprocess.env.production\n"})
+    assert (run_env(command), read(command, ".env")) == (DEVELOPMENT_VALUES, before)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"src/config/index.js": LOADS_BY_MODE},
+        {"deploy.sh": "node --env-file=.env.production app.js\n"},
+        {"package.json": '{"dependencies": {"dotenv": "17", "@vue/cli-service": "5"}}'},
+    ],
+    ids=["code", "script", "framework"],
+)
+def test_a_file_that_the_project_loads_is_a_rival(command: CommandLine, files: dict[str, str]) -> None:
+    import_files(command, NODE | BASE)
+    write(command, files | PRODUCTION)
+    assert "`fw run --only STRIPE_KEY`" in command("run", "--", "true").err
+    assert DEVELOPMENT_VALUES.keys().isdisjoint(run_env(command))
+
+
+def test_a_command_that_names_the_file_gets_its_secrets(command: CommandLine) -> None:
+    import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
+    done = command("run", "--", "sh", "-c", "echo $STRIPE_KEY ${PORT-unset}", "--env-file=.env.production")
+    assert done.out.decode() == f"{OTHER} unset\n"
+    assert run_env(command, env={"DOTENV_CONFIG_PATH": ".env.production"})["STRIPE_KEY"] == OTHER
+
+
+def test_import_records_code_that_run_would_miss(command: CommandLine) -> None:
+    import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
+    write(command, {f"lib/{number}.js": "" for number in range(300)} | {"src/boot.js": LOADS_BY_MODE})
+    assert "src/boot.js loads .env.production" in command("check").err
+    assert "needs `fw run --only STRIPE_KEY`" in import_files(command, {})
+    assert run_env(command)[find_reference(command, ".env.production", "STRIPE_KEY")] == OTHER
+    assert "boot.js" not in command("check").err
+
+
+def test_the_references_of_version_1_5_keep_working(command: CommandLine) -> None:
+    import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
+    usual = "FW_STRIPE_KEY_0000000A"
+    live = "FW_STRIPE_KEY_0000000B"
+    write(command, {".env": f"STRIPE_KEY=${{{usual}}}\n", ".env.production": f"STRIPE_KEY=${{{live}}}\n"})
+    assert run_env(command) == {"STRIPE_KEY": SECRET, usual: SECRET, live: ""}
+    assert run_env(command, "--profile", "production") == {"STRIPE_KEY": OTHER, usual: OTHER, live: OTHER}
+    assert run_env(command, env={"NODE_ENV": "production"})[live] == OTHER
+    write(command, {"index.js": LOADS_BY_MODE})
+    got = run_env(command)
+    assert (got[usual], got[live], "STRIPE_KEY" in got) == (SECRET, OTHER, False)
+
+
+def read_everywhere(command: CommandLine, name: str) -> set[str]:
+    """A variable as `run`, `get` and `export` have it."""
+    exported = json.loads(command("export", "--secrets", "--format", "json").out)
+    return {run_env(command)[name], command("get", name).out.decode().removesuffix("\n"), exported[name]}
+
+
+def explain_source(command: CommandLine, name: str) -> str:
+    return str(json.loads(command("project", "explain", name, "--json").out)["source"])
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "# STRIPE_KEY=fw://local.shop/stripe-key",
+        "# # STRIPE_KEY=fw://local.shop/stripe-key",
+        "STRIPE_KEY=${FW_STRIPE_KEY_0000000A}",
+        "STRIPE_KEY=",
+        "STRIPE_KEY=changeme",
+        f"STRIPE_KEY=typed{SECRET}",
+    ],
+    ids=["comment", "disabled", "reference", "blank", "sample", "typed"],
+)
+def test_the_entry_of_a_profile_without_a_file_overrides_any_line(command: CommandLine, line: str) -> None:
+    import_files(command, PYTHON | BASE)
+    add_profiles(command)
+    set_value(command, "STRIPE_KEY", OTHER, "production")
+    (command.directory / ".env.production").unlink(missing_ok=True)
+    write(command, {".env": f"{line}\nURL=https://${{STRIPE_KEY}}@example.com\n"})
+    assert OTHER not in str(run_env(command))
+    command.env["FACTORYWAGER_PROFILE"] = "production"
+    assert read_everywhere(command, "STRIPE_KEY") == {OTHER}
+    assert read_everywhere(command, "URL") == {f"https://{OTHER}@example.com"}
+    assert explain_source(command, "STRIPE_KEY").startswith("store")
+    assert command("run", "--", "true").err == ""
+    assert "does not pass" not in command("check").err
+
+
+def test_a_line_still_overrides_an_inherited_entry(command: CommandLine) -> None:
+    import_files(command, BASE)
+    add_profiles(command)
+    write(command, {".env": "STRIPE_KEY=\n"})
+    assert run_env(command, "--profile", "production") == {"STRIPE_KEY": ""}
+
+
+@pytest.mark.parametrize("imported", [[".env"], [".env", ".env.production"]], ids=["plaintext", "imported"])
+def test_the_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine, imported: list[str]) -> None:
+    production = f"MAIL_TOKEN={OTHER}\nDATABASE_URL=postgres://db/shop\n"
+    files = {".env": f"DATABASE_URL=postgres://app:{SECRET}@localhost/shop\n", ".env.production": production}
+    import_files(command, PYTHON | files, *imported)
+    if ".env.production" not in imported:
+        add_profiles(command)
+    command.env["FACTORYWAGER_PROFILE"] = "production"
+    assert read_everywhere(command, "DATABASE_URL") == {"postgres://db/shop"}
+    assert explain_source(command, "DATABASE_URL").endswith(".env.production")
+
+
+def test_the_profile_overrides_the_file_for_tests(command: CommandLine) -> None:
+    files = BASE | PRODUCTION | {".env.test": f"STRIPE_KEY=test{SECRET}\nPORT=1\n"}
+    import_files(command, DJANGO | files, *files)
+    assert run_env(command, "--profile", "production", env={"APP_ENV": "test"}).items() > PRODUCTION_VALUES.items()
+
+
+def test_run_names_a_value_that_it_cannot_pass(command: CommandLine) -> None:
+    url = "DATABASE_URL=postgres://app:${STRIPE_KEY}@"
+    production = f"STRIPE_KEY={OTHER}\n{url}${{UNKNOWN}}/shop\nNODE_OPTIONS=--require=./x\n"
+    files = {".env": f"STRIPE_KEY={SECRET}\n{url}localhost/shop\n", ".env.production": production}
+    import_files(command, PYTHON | files, *files)
+    warnings = command("run", "--profile", "production", "--", "true").err
+    assert ("profile's DATABASE_URL" in warnings, "profile's NODE_OPTIONS" in warnings) == (True, True)
+
+
+def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandLine) -> None:
+    files = {f"{app}/{name}": text for app in ("api", "web") for name, text in (PYTHON | BASE).items()}
+    files["api/.env.production"] = PRODUCTION[".env.production"]
+    import_files(command, files, "api/.env", "web/.env", "api/.env.production")
+    add_profiles(command)
+    assert OTHER not in str(run_env(command))
+    got = run_env(command, "--profile", "production")
+    assert got == {
+        find_reference(command, "api/.env", "STRIPE_KEY"): OTHER,
+        find_reference(command, "web/.env", "STRIPE_KEY"): SECRET,
+    }
+    assert "PORT: run the command in api" in command("run", "--profile", "production", "--", "true").err
+
+
+@pytest.mark.external
+def test_load_builds_the_settings_of_a_profile_from_both_files(command: CommandLine) -> None:
+    files = {
+        ".env": f"STRIPE_KEY={SECRET}\nREGION=eu\nHOST=localhost\nDOCS=http://${{HOST}}/docs\n",
+        ".env.production": f"STRIPE_KEY={OTHER}\nHOST=${{REGION}}.shop.example\n",
+        ".env.test": "HOST=test\n",
+    }
+    import_files(command, PYTHON | files, ".env", ".env.production")
+    program = "import factorywager, os\nfactorywager.load(profile='production')\n"
+    write(command, {"app.py": program + "print(*map(os.getenv, ('STRIPE_KEY', 'HOST', 'DOCS')))"})
+    done = command.shell(f"APP_ENV=test {sys.executable} app.py")
+    assert done.out.decode() == f"{OTHER} eu.shop.example http://eu.shop.example/docs\n", done.err
