@@ -166,20 +166,21 @@ class DotenvDelivery:
             secrets: the values that the program gets.
             kept: the caller's variables that win even without ``callers_first``.
         """
-        settings = self._choose_settings(secrets)
+        kept = kept or {}
+        settings = self._choose_settings(secrets, kept)
         if len(self._resolver.manifest.profiles) > 1:
             for layout in self._resolver.dotenv.layouts:
-                self._report_undelivered(layout, {**secrets, **self.variables, **settings}, is_member=False)
+                self._report_undelivered(layout, {**kept, **secrets, **self.variables, **settings}, is_member=False)
         return settings
 
-    def _choose_settings(self, secrets: Mapping[str, str]) -> dict[str, str]:
+    def _choose_settings(self, secrets: Mapping[str, str], kept: Mapping[str, str]) -> dict[str, str]:
         dotenv = self._resolver.dotenv
         request = self._request
         if not any(file.has_form("value") for layout in dotenv.layouts for file in layout.files):
             return {}
         from .settings import expand_settings, is_left_to_loader, is_restricted
 
-        environment = request.environment if request.callers_first else kept or {}
+        environment = request.environment if request.callers_first else kept
         settings = {
             name: layout
             for name, layout in dotenv.settings.items()
