@@ -82,6 +82,8 @@ COMMANDS: Final = {
         > .env COLOUR=blue API_TOKEN=made_up_token_7Qb2aZ93""",
     "init": "> factorywager.toml; init --service com.example.project *; init",
     "add": "> factorywager.toml PROJECT; add NEW *; add NEW --default text; add TOKEN",
+    "project remove": """> factorywager.toml PROJECT; project remove COLOUR *; project remove TOKEN;
+        project remove MISSING""",
     "allow": "> factorywager.toml PROJECT | allow *",
     "setup": "setup TOKEN *",
     "check": "check *; check --profile missing",
@@ -94,6 +96,16 @@ COMMANDS: Final = {
     "run": "run * -- true; run -- false; run -- no-such-program; run",
     "rule list": "rule list *",
     "rule add": "rule add TOKEN api.example.com *; rule add MISSING api.example.com",
+    "rule remove": """> factorywager.toml PROJECT [secrets.RULED] 'requests=["api.example.com"]'; rule remove RULED *;
+        rule remove MISSING; > factorywager.toml PROJECT; allow""",
+    "agent run": "agent run * -- true; agent run -- false; agent run",
+    "agent install": "agent install cursor --dry-run *; agent install nothing",
+    "agent uninstall": "agent uninstall cursor --dry-run *; agent uninstall nothing",
+    "push": """> factorywager.toml PROJECT; allow; set TOKEN made_up_token_4 --profile ci; push --check |
+        push command --profile ci --yes * -- true {name}; push command --profile ci --yes -- true {name}; push --check;
+        set TOKEN made_up_token_5 --profile ci; push --check; push; push -y; push --check --json; push --forget;
+        push command --forget; push command --profile ci --yes -- false {name}; push command -- true {name};
+        push nothing""",
     "forward": "forward socket * -- true; forward socket --only MISSING -- true; forward",
     "ssh": "PATH=missing ssh * devbox; ssh",  # without the ssh program, so that nothing connects
     "mcp": "mcp *; mcp missing",
@@ -125,6 +137,10 @@ COMMANDS: Final = {
     "team list": "team list *",
     "team choose": "set token made_up_token_2 --store team | team choose token alice *",
     "team repair": "team repair *",
+    "team push": """allow; set TOKEN made_up_token_6 | team push --yes *; team push MISSING;
+        team push TOKEN --force -y""",
+    "team pull": """set TOKEN made_up_token_7 --store team; team pull --yes *; team pull MISSING;
+        team pull TOKEN --force -y""",
     "team remove": "team remove nobody *; team remove bob",
     "sync plan": """> factorywager.toml PROJECT [sync.company] 'store="team"'; allow;
         set new made_up_new_1 --service shop | sync plan *; sync plan missing""",
@@ -132,6 +148,9 @@ COMMANDS: Final = {
     "sync status": "sync status *",
     "sync watch": "sync watch missing *",
     "sync undo": "sync undo *",
+    "store sync": "store sync *; store sync missing; store sync missing --watch --every 60",
+    "store export": """> exported; store export --format bitwarden --output exported *; store export;
+        store export --format keepass -o exported --force; store export --format nothing""",
     "vault backup": """> saved; vault backup saved --sheet *; > saved; vault backup saved --sheet > words;
         vault backup saved --sheet; vault restore saved --key words; vault restore saved --key clean;
         vault backup other --to nothing; vault backup other --install-timer cron --dry-run""",
@@ -168,7 +187,7 @@ VALUES: Final = {
     **dict.fromkeys(
         (
             f"{name} {flag}"
-            for name in ("export", "run", "env-file", "forward", "ssh")
+            for name in ("export", "run", "env-file", "forward", "ssh", "agent run", "push")
             for flag in ("--only", "--except")
         ),
         "TOKEN",
@@ -186,6 +205,7 @@ VALUES: Final = {
     "--deletions": "1",
     "--driver": "generated",
     "--env-file": ".env",
+    "--environment": "preview",
     "--every": "60",
     "--exclude": "vendor",
     "--expires": "30d",
@@ -287,6 +307,7 @@ def record(commit: str, program: str) -> None:
         prepare(directory)
         own = {"HOME": home, "FACTORYWAGER_HOME": f"{home}/vault", "FACTORYWAGER_STORE": "vault"}
         own["PATH"] = f"{Path(program).parent}:{os.environ['PATH']}"
+        own["DBUS_SESSION_BUS_ADDRESS"] = "disabled:"  # keeps the program away from the user's own keyring
 
         def run(words: Sequence[str], data: bytes, variables: Mapping[str, str]) -> tuple[int, bytes]:
             done = subprocess.run(

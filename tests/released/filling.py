@@ -61,6 +61,7 @@ class Filling:
     def __init__(self, program: Path, directory: Path) -> None:
         self._program = program
         self._machine = machine(directory)
+        self._clock: dict[str, str] = {}
         self.home = directory / "home"
         self.bus = ""
         self.checks: dict[str, Check] = {}
@@ -120,7 +121,7 @@ class Filling:
             [*inside(home, line.at, alone=alone), *(program or [str(self._program)]), *line.words],
             input=line.stdin.encode(),
             capture_output=True,
-            env=environment(self._machine, line.variables(bus)),
+            env=environment(self._machine, self._clock | line.variables(bus)),
             timeout=_PATIENCE,
             check=False,
             start_new_session=True,
@@ -132,13 +133,14 @@ class Filling:
         assert done.status == status, f"status {done.status}\n{done.out.decode(errors='replace')}{done.err}"
         return done
 
-    def _answered(self) -> Iterator[tuple[str, list[Any]]]:
-        """Each check's answers."""
+    def _answered(self, made: int) -> Iterator[tuple[str, list[Any]]]:
+        """Each check's answers, at the time to which the tests turn the clock back: some depend on a record's age."""
         for name, check in self.checks.items():
             with tempfile.TemporaryDirectory() as directory, ExitStack() as stack:
                 copy = Path(directory, "copy")
                 shutil.copytree(self.home, copy, symlinks=True)
                 bus = stack.enter_context(desktop(copy)) if check.needs_keyring else ""
+                self._clock = {"CLOCK_BEHIND": str(int(time.time()) - made)}
                 yield name, answers(check, functools.partial(self._run_in, copy, bus), copy)
 
     # --- what is committed --------------------------------------------------------------------
@@ -149,7 +151,7 @@ class Filling:
         made = int(time.time())
         with tarfile.open(into / "home.tar.xz", "w:xz", preset=9) as archive:
             archive.add(self.home, ".", filter=_packed)
-        checks = {name: {**_plain(self.checks[name]), "answers": told} for name, told in self._answered()}
+        checks = {name: {**_plain(self.checks[name]), "answers": told} for name, told in self._answered(made)}
         told = ",\n".join(f"{_text(name)}: {_text(check)}" for name, check in checks.items())  # a line for each
         text = f'{{"made": {made}, "checks": {{\n{told}\n}}}}\n'
         (into / "expected.json").write_text(text)

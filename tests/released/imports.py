@@ -65,7 +65,9 @@ def import_profile(home: Filling) -> None:
 def migrate_folder(home: Filling) -> None:
     """A folder without a manifest, whose service is on record after its migration is forgotten."""
     at = "folder"
-    home.write(f"{at}/.env", "TIER_API_TOKEN=made-up-of-the-folder\n")
+    home.write("neighbour/.env", "FOLDER_TOKEN=made-up-of-the-neighbour\n")
+    home.do("migrate", at="neighbour")  # a folder gets its own service if it would overwrite another folder's value
+    home.write(f"{at}/.env", "TIER_API_TOKEN=made-up-of-the-folder\nFOLDER_TOKEN=made-up-of-the-folder-too\n")
     home.write(f"{at}/more.env", "MORE_TOKEN=made-up-more-0Te5dW26\n")
     home.do("migrate", "--blank", at=at)
     home.do("migrate", "--forget", "--force", at=at)

@@ -22,7 +22,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-RELEASES: Final = ("6cf2ae4", "a3c7766", "5e5f8d5", "3ef5fb5")
+RELEASES: Final = ("6cf2ae4", "a3c7766", "5e5f8d5", "3ef5fb5", "0e615b9")
 PLACES: Final = ("outside a project", "inside a project")
 
 # Runs a command or `python -c`: its words, its standard input, and its directory; returns status and output.
@@ -240,6 +240,7 @@ def record_release(commit: str, program: str) -> None:
 def _play_released(name: str, place: str, program: str) -> list[str]:
     with tempfile.TemporaryDirectory() as home:
         env = {"HOME": home, "FACTORYWAGER_STORE": "vault", "PATH": os.environ["PATH"]}
+        env["DBUS_SESSION_BUS_ADDRESS"] = "disabled:"  # keeps the program away from the user's own keyring
 
         def run(words: Sequence[str], given: bytes, directory: Path) -> tuple[int, bytes]:
             python = str(Path(program).with_name("python"))

@@ -89,3 +89,8 @@ def test_the_script_of_the_third_ends_as_it_did(command: CommandLine) -> None:
 @pytest.mark.long
 def test_the_script_of_1_4_0_ends_as_it_did(command: CommandLine) -> None:
     assert "\n".join(_differences(_rows("3ef5fb5"), ACCEPTED_OUTPUT, command)) == ""
+
+
+@pytest.mark.long
+def test_the_script_of_1_5_0_ends_as_it_did(command: CommandLine) -> None:
+    assert "\n".join(_differences(_rows("0e615b9"), {}, command)) == ""

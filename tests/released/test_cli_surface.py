@@ -24,6 +24,7 @@ GONE: dict[str, set[str]] = {
     "a3c7766": set(),
     "5e5f8d5": set(),
     "3ef5fb5": set(),
+    "0e615b9": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -50,6 +51,7 @@ WIDER: dict[str, set[str]] = {
         'status: json .found[].why may be "differs"',  # a finding that was missed: a copy has another value
     },
     "3ef5fb5": set(),
+    "0e615b9": set(),
 }
 
 

@@ -33,6 +33,7 @@ CORRECTED = {
     "a3c7766": set(),
     "5e5f8d5": set(),
     "3ef5fb5": set(),
+    "0e615b9": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.

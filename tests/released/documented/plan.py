@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 _SERVER: Final = "needs an outside server"
+_INCOMPLETE: Final = "names a command without the arguments that it needs"
 _INSTALLS: Final = "installs or removes packages"
 
 # Blocks that do not run, by their page or text, and why.
@@ -12,6 +13,7 @@ EXCLUDED_BLOCKS: Final = {
     r"docs/stores/(aws|azure|conjur|doppler|google|infisical|kubernetes|onepassword|openbao)\.md": _SERVER,
     r"docs/guides/(leases|offline)\.md": _SERVER,
     r"^\$ bao ": _SERVER,
+    r"docs/reference/leases\.md\n(aws iam |#!/bin/sh -e)": _SERVER,
     r"docs/performance\.md": "measures speed",
     r"^jq -r '\.ways": "needs files that the user saves with the keyring's own tool",
 }
@@ -21,15 +23,19 @@ EXCLUDED_COMMANDS: Final = {
     r"\b(pip|pipx|tool|bun|apt-get) (un)?install\b": _INSTALLS,
     r"--store (aws|azure|gcp|onepassword|openbao)|--driver (aws|openbao|postgresql|ssh)": _SERVER,
     r"\bcurl |(rotate|revoke) github-token|doctor --all": _SERVER,
-    r"^fw ssh .|\bgh secret ": _SERVER,
+    r"^fw (project )?ssh .|\bgh secret ": _SERVER,
+    r"^fw push (github|vercel|cloudflare|fly)\b": _SERVER,
     r"\b(COMMAND|FILE|MEMBER|OTHER|DIRECTORY)\b|…|\[--": "a synopsis, not a command",
     r"^\w+ (get|set|add|team( init)?|sync( plan --save)?|rotate|run( --\w*)?|rule add|hook|completion|integrate"
-    r"|vault (backup|restore)|ssh|forward)$": "names a command without the arguments that it needs",
-    r"^\w+ bench\b": "measures speed",
-    r"^\w+ (ui|sync watch|run --watch)\b": "runs until it is stopped",
-    r"^fw forward \S+$": "runs until it is stopped",
+    r"|vault (backup|restore)|ssh|forward)$": _INCOMPLETE,
+    r"^fw (agent( run| install| uninstall| rule (add|remove))?|project( ssh| forward| env-file| add)?"
+    r"|secret( history| move| copy| edit| restore| revoke)?"
+    r"|store( backup| restore| lease| sync --save| export( --format)?)?)$": _INCOMPLETE,
+    r"^\w+ (store )?bench\b": "measures speed",
+    r"^\w+ (ui|sync watch|store sync --watch|run --watch)\b": "runs until it is stopped",
+    r"^fw (project )?forward \S+$": "runs until it is stopped",
     r"debugpy|--inspect-brk": "waits for a debugger",
-    r"yubikey\.txt": "needs a hardware key",
+    r"yubikey\.txt|store restore .* yubikey-identity": "needs a hardware key",
     r"--install-timer$": "depends on the scheduler that the machine has",
     r"--copy": "needs a desktop's clipboard",
     r"dbus-run-session|^docker run -it --init|^git -c credential": "does not call this program",
@@ -45,6 +51,8 @@ REPLACED: Final = {
     r'^(eval .* zsh\)")$': r"zsh -fc 'autoload compinit; compinit -uD; \1'",
     r"^(.* fish \| source)$": r"fish --no-config -c '\1'",
     r"^(\w+ env-file .*)": r"rm -f .env; coproc \1 2>&1; read -u $COPROC; sort .env; kill $!; wait $!",
+    r"^fw project env-file --link$": "fw project env-file --link .env.link",
+    r"^(fw project env-file .*?(\S+))$": r"coproc \1 2>&1; read -u $COPROC; sort \2; kill $!; wait $!",
     r"^(.* \| head -1)$": r"set +o pipefail; \1",
     r"^(.* (by-hand|--leaked))$": r"printf example_1Lp5 | \1",
     r"NAME(?= --driver jwks)": "signing-key",
@@ -65,11 +73,19 @@ REPLACED: Final = {
     ),
     r"^git clone \S+$": "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop",
     r"(?<=--host )HOST$": "api.example.com",
+    # A short generated value differs from run to run, so it is replaced.
+    r"^fw set (\S+) (--generate 20|--symbols '-_.'|--words 6)$": r"\g<0> && printf made-up | fw set \1",
+    r"(?<=uninstall )AGENT$": "cursor",
+    r"(?<=^fw store restore ~/backups/)\S+": "*.age",
+    r"^fw push HOST$": "fw push command --only API_TOKEN -- railway {name}",
     r"^fw team key > nina": "FACTORYWAGER_HOME=~/nina fw team key > nina",
 }
 
 # Commands that need a terminal, and what is typed at each prompt.
-INTERACTIVE: Final = r"^\w+ (setup\b|rule add|vault (backup|restore) moving|(--store \w+ )?set [\w-]+$)|shipit.py login"
+INTERACTIVE: Final = (
+    r"^\w+ (setup\b|(agent )?rule add|(vault|store) (backup|restore) moving|(--store \w+ )?set [\w-]+$)|shipit.py login"
+    r"|^\w+ (push|team (push|pull)|delete --all)\b|^fw set (STRIPE_SECRET_KEY|SESSION_SECRET) --profile"
+)
 ANSWERS: Final = {
     r"\[y/n\S*\]": "y",
     r"DATABASE_URL": "postgres://app:typed@localhost/shop",
@@ -91,7 +107,7 @@ COLOUR=blue  # not a secret
 # Stands in for the user's own programs, which the examples start: prints its arguments and what it was given.
 PROGRAMS: Final = (
     *("npm", "npx", "pnpm", "yarn", "make", "docker", "psql", "pass", "op"),
-    *("claude", "codex", "code", "pycharm", "jupyter"),
+    *("claude", "codex", "code", "pycharm", "jupyter", "railway"),
 )
 PROGRAM: Final = """#!/bin/sh
 [ "${0##*/} $1 $2" = "pnpm config get" ] && { grep -rhsF "$3=" ~/.config/pnpm ~/.npmrc | cut -d= -f2-; exit; }
@@ -167,6 +183,46 @@ BEFORE_PAGE: Final = {
     r"start/(ci|laptop|leave)\.md$": ["fw import"],
     r"start/project\.md$": ["echo 'import os; print(os.environ[\"API_TOKEN\"])' > manage.py"],
     r"start/team\.md$": ["git init -q --bare ~/remote && git remote add origin ~/remote && echo .env > .gitignore"],
+}
+
+_IMPORT: Final = "fw import"
+_ADD_STRIPE_KEY: Final = "echo STRIPE_KEY=example_0Tv3kW85nRb2 >> .env"
+_ADD_DEPLOY_SCRIPT: Final = "echo 'printenv API_TOKEN' > deploy.sh && chmod +x deploy.sh"
+
+# What pages assume besides, from a release on.  A new row in `BEFORE_PAGE` would change the earlier releases' scripts.
+BEFORE_PAGE_SINCE: Final = {
+    "0e615b9": {
+        r"README\.md \(": ["echo API_KEY=example_1Uw4dY26 > .env.production"],
+        r"guides/agents\.md$": ["echo GITHUB_TOKEN=example_4Xz7gB59oSc3 >> .env", _IMPORT],
+        r"guides/audit\.md$": [_ADD_STRIPE_KEY, _IMPORT, _ADD_DEPLOY_SCRIPT],
+        r"guides/backup\.md$": [_STORE, "mkdir ~/backups"],
+        r"guides/deploy\.md": [
+            "echo STRIPE_SECRET_KEY=example_5Ya8hC60pTd4 > .env",
+            "echo STRIPE_SECRET_KEY=example_2Vx5eZ37mQa9 > .env.production",
+            "fw import .env .env.production",
+            "fw push command --profile production -- railway variable set {name} --stdin",
+        ],
+        r"guides/migrate\.md$": [
+            "echo name,url,username,password > passwords.csv",
+            "echo GitHub,https://github.com,alice,example-7Qx2Lm >> passwords.csv",
+        ],
+        r"guides/(containers|editors|projects|run)\.md \(|guides/containers\.md$": [_IMPORT],
+        r"reference/(push|tools)\.md \(": [_IMPORT],
+        r"guides/projects\.md$": ["rm .env app.py && echo API_KEY= > .env.example"],
+        r"guides/rotate\.md$": ["printf example_3Wy6fA48 | fw set SESSION_KEY"],
+        r"guides/run\.md$": [
+            "rm -f factorywager.toml && printf 'STRIPE_KEY=example_0Tv3kW85nRb2\\nPORT=3000\\n' > .env",
+            _IMPORT,
+        ],
+        r"guides/teams\.md$": [_ADD_STRIPE_KEY, _IMPORT, "FACTORYWAGER_HOME=~/nina fw team key > bob.pub"],
+        r"reference/manifest\.md$": [_ADD_STRIPE_KEY, _IMPORT],
+        r"reference/scanning\.md$": [
+            "printf example_6Zb9iD71qUe5 | fw set api-token",
+            "fw audit prove . --html > report.html && fw audit prove --public-key > key.pem",
+        ],
+        r"start/leave\.md$": ["printf example_7Ac0jE82 | fw set spare-token --service local.shop"],
+        r"start/team\.md$": [_IMPORT],
+    },
 }
 
 # Where a page's file goes, by its content.  Other blocks that are neither shell nor Python are not run.

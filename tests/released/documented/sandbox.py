@@ -37,7 +37,8 @@ _GIT_CONFIG: Final = "[user]\nname = Alice\nemail = alice@example.com\n[push]\nd
 
 # Commands whose standard output is data.  For the others it is a report, whose text may change.
 _PRINTS_DATA: Final = re.compile(
-    r"^(python|age|openssl) |\b(fw|factorywager) (--store \w+ )?(get|get-token|get-db|run|export|env-file|find)\b"
+    r"^(python|age|openssl) |\b(fw|factorywager) (--store \w+ |secret |project )?"
+    r"(get|get-token|get-db|run|export|env-file|find)\b"
 )
 _IGNORED_FILES: Final = re.compile(
     r"^(\.local/(share|state)/factorywager|\.cache|\.ipython|lib|package|remote|nina)/|/bobs/|__pycache__|example\.py$"

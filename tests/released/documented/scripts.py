@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TypeVar
 
+from released.sessions import RELEASES
+
 from . import plan
 from .pages import Block, find_blocks, list_commands, read_pages
 
@@ -33,11 +35,18 @@ def build_scripts(commit: str) -> tuple[dict[str, list[str]], dict[str, dict[str
                     excluded.setdefault(reason, {}).setdefault(path, []).append(step)
                     continue
                 if name not in scripts:
-                    scripts[name] = [line for lines in _look_up(plan.BEFORE_PAGE, name) for line in lines]
+                    scripts[name] = _list_setup(commit, name)
                 scripts[name].append(step)
                 if block.language == "inline":
                     mentioned.add(block.text)
     return scripts, excluded
+
+
+def _list_setup(commit: str, name: str) -> list[str]:
+    """The commands that run before the examples of a script."""
+    releases = RELEASES[: RELEASES.index(commit) + 1]
+    tables = [plan.BEFORE_PAGE, *(plan.BEFORE_PAGE_SINCE.get(release, {}) for release in releases)]
+    return [line for table in tables for lines in _look_up(table, name) for line in lines]
 
 
 def _convert_block(path: str, block: Block) -> Iterator[tuple[str, str | None]]:
