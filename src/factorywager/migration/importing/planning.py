@@ -361,8 +361,9 @@ def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[I
         or os.path.dirname(path) not in own_folders
         or parse_mode(os.path.basename(path)) is None
     ]
+    others += find_files_with_defaults(folder, names, [file.path for file in files])
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),
         loaders=list(dict.fromkeys([*before.loaders, *found])),
-        others=[os.path.relpath(path, folder) for path in [*others, *find_files_with_defaults(folder, names)]],
+        others=[os.path.relpath(path, folder) for path in others],
     )

@@ -28,6 +28,7 @@ _CODE_SUFFIXES: Final = (
 _SCRIPT_SUFFIXES: Final = (
     ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
 )  # fmt: skip
+_YAML_SUFFIXES: Final = (".yaml", ".yml")
 _MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
@@ -52,6 +53,7 @@ _IN_SCRIPT: Final = (
     r"\bD:(?:R:)?NAME\s*=|\bNAME\s*=[^\n]{0,300}skip_if_set",  # pytest-env
     r"\{env:NAME:[^}]",  # tox
 )
+_IN_COMPOSE: Final = r"(?<!\$)\$\{NAME:?-(?!\})"
 # A loop or a spread that applies a table of defaults, and a row of such a table.
 _APPLIES_TABLE: Final = (
     r"environ\.setdefault\(\s*\w|(?:env|ENV)\[\w+\]\s*(?:\?\?|\|\|)=|,\s*(?:\.\.\.process\.env|\*\*os\.environ),?\s*\}"
@@ -62,12 +64,17 @@ _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 
 def may_set_defaults(path: str) -> bool:
     """Whether a file is of a kind that `has_default` understands."""
-    return path.endswith(_CODE_SUFFIXES + _SCRIPT_SUFFIXES) and not path.endswith("Dockerfile")
+    return path.endswith(_CODE_SUFFIXES + _SCRIPT_SUFFIXES + _YAML_SUFFIXES) and not path.endswith("Dockerfile")
 
 
 def applies_to_tests(path: str, directory: str) -> bool:
     """Whether a default is meant for tests, or is in a script that may run them, and not in the app's own code."""
-    return not path.endswith(_CODE_SUFFIXES) or is_test_path(path, directory)
+    return not path.endswith(_CODE_SUFFIXES + _YAML_SUFFIXES) or is_test_path(path, directory)
+
+
+def is_served_by_dotenv(path: str, imported: Collection[str]) -> bool:
+    """Whether a Compose file has one of these files as its own ``.env``, which wins over its defaults."""
+    return path.endswith(_YAML_SUFFIXES) and os.path.join(os.path.dirname(path), ".env") in imported
 
 
 def remove_comments(text: str) -> str:
@@ -78,6 +85,9 @@ def remove_comments(text: str) -> str:
 def has_default(path: str, directory: str, text: str, name: str) -> bool:
     """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
     text = remove_comments(text)
+    if path.endswith(_YAML_SUFFIXES):
+        is_compose = re.search("(?m)^services:", text) is not None and not os.path.basename(path).startswith(".")
+        return is_compose and re.search(_IN_COMPOSE.replace("NAME", re.escape(name)), text) is not None
     patterns = list(_IN_CODE if path.endswith(_CODE_SUFFIXES) else _IN_SCRIPT)
     if path.endswith(_CODE_SUFFIXES):
         patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
@@ -87,9 +97,13 @@ def has_default(path: str, directory: str, text: str, name: str) -> bool:
     return re.search(pattern, text, re.DOTALL) is not None
 
 
-def find_files_with_defaults(folder: str, names: Collection[str]) -> list[str]:
-    """Walk a folder for files with defaults: for each variable the nearest one, preferring one that tests apply."""
-    return sorted(set(_search_by_name(folder, names).values()))
+def find_files_with_defaults(folder: str, names: Collection[str], imported: Collection[str]) -> list[str]:
+    """Walk a folder for files with defaults: for each variable the nearest one, preferring one that tests apply.
+
+    Args:
+        imported: the paths of the dotenv files that have the variables.
+    """
+    return sorted(set(_search_by_name(folder, names, imported).values()))
 
 
 def list_setter_warnings(layout: DotenvLayout) -> list[str]:
@@ -98,7 +112,8 @@ def list_setter_warnings(layout: DotenvLayout) -> list[str]:
     lines = {name: line for name in layout.table.variables if (line := layout.find_base_line(name))}
     lines = {name: line for name, line in lines.items() if line.refers_to_store and not layout.is_set_by_profile(name)}
     can_refer = bool(loaders) and find_reference_obstacle(loaders, "", has_plain=False) is None
-    setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines)
+    imported = [*map(layout.resolve_path, layout.table.files)]
+    setters = {} if is_store_first(loaders) or not lines else _search_by_name(directory, lines, imported)
     found: dict[str, list[str]] = {}
     for name, line in lines.items():
         primary, is_exact = layout.find_primary_file(name), can_refer and line.form == "reference"
@@ -134,13 +149,13 @@ def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: b
     )
 
 
-def _search_by_name(folder: str, names: Collection[str]) -> dict[str, str]:
+def _search_by_name(folder: str, names: Collection[str], imported: Collection[str]) -> dict[str, str]:
     found: dict[str, str] = {}
     pending = set(names)
     for path, _ in zip(_walk(folder), range(_MAX_FILES), strict=False):
         if not pending:
             break
-        text = read_source(path)
+        text = "" if is_served_by_dotenv(path, imported) else read_source(path)
         for name in [name for name in pending if name in text and has_default(path, folder, text, name)]:
             if applies_to_tests(path, folder):
                 found[name] = path

@@ -33,10 +33,11 @@ MAX_FOLDERS: Final = 200
 MAX_ENTRIES: Final = 2000
 MAX_SOURCE_FILES: Final = 300  # files in which defaults are looked for
 _MAX_SOURCE_BYTES: Final = 256 << 10  # bytes
-# How the names of the files begin that configure test runners.  Every run looks for defaults in these.
-_TEST_CONFIG_PREFIXES: Final = (
+# How the names of the files begin that configure test runners and Compose.  Every run looks for defaults in these.
+_CONFIG_PREFIXES: Final = (
     "conftest.", "pytest.", "pyproject.", "tox.", "setup", "phpunit.", "bootstrap.", "package.json", "composer.json",
     "jest.", "vitest.", "playwright.", "Makefile", "spec_helper.", "test_helper.", "rails_helper.", "main_test.",
+    "compose.", "compose-", "docker-compose",
 )  # fmt: skip
 
 
@@ -294,12 +295,11 @@ class DotenvLayout:
                 self._sources[path] = read_source(path)
         if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
             return []
-        from .defaults import has_default, may_set_defaults
+        from .defaults import has_default, is_served_by_dotenv, may_set_defaults
 
-        directory = self.table.directory
-        return [
-            path for path in paths if may_set_defaults(path) and has_default(path, directory, self._sources[path], name)
-        ]
+        imported_paths = [*map(self.resolve_path, self.table.files)]
+        paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
+        return [path for path in paths if has_default(path, self.table.directory, self._sources[path], name)]
 
     def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""
@@ -360,7 +360,7 @@ class DotenvLayout:
         listed = [
             path for path in map(self.resolve_path, self.table.others) if not is_dotenv_name(os.path.basename(path))
         ]
-        nearby = [path for path in self._nearby if os.path.basename(path).startswith(_TEST_CONFIG_PREFIXES)]
+        nearby = [path for path in self._nearby if os.path.basename(path).startswith(_CONFIG_PREFIXES)]
         return [path for path in [*listed, *nearby[:MAX_SOURCE_FILES]] if is_within(path, self.search_root)]
 
     @cached_property
@@ -421,7 +421,7 @@ def _list_folder(folder: str) -> tuple[list[str], list[str]]:
             if entry.is_dir(follow_symlinks=False):
                 if should_search_folder(entry.name) and not is_link(entry):
                     folders.append(entry.path)
-            elif is_tests or entry.name.startswith(_TEST_CONFIG_PREFIXES) or _is_env_or_test_name(entry.name.lower()):
+            elif is_tests or entry.name.startswith(_CONFIG_PREFIXES) or _is_env_or_test_name(entry.name.lower()):
                 files.append(entry.path)
     return sorted(files), sorted(folders)
 

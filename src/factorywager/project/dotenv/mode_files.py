@@ -19,7 +19,7 @@ from ..location import is_within
 from .defaults import may_set_defaults, remove_comments
 from .layout import MAX_ENTRIES, MAX_FOLDERS, MAX_SOURCE_FILES, read_source, should_search_folder
 
-_OTHER_SUFFIXES: Final = (".yaml", ".yml", ".json", ".jsonc", ".envrc", "Dockerfile")
+_OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
 _LIKELY_WORDS: Final = ("env", "conf", "setting", "package.json", "compose")
 
 # A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
