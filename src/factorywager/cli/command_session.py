@@ -55,6 +55,14 @@ class CommandSession(Session):
 
         return label_secret(self, ref)
 
+    def _check_changes(self, changed: Mapping[tuple[str, Ref], bool]) -> None:
+        from ..project.location import get_current_directory, may_have_project
+
+        if may_have_project(get_current_directory()):
+            from .secrets.after_change import check_changes
+
+            check_changes(self, changed)
+
     def _report_other_copies(self, changed: Mapping[tuple[str, Ref], bool]) -> None:
         from .secrets.other_copies import report_other_copies
 

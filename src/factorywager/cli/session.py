@@ -477,10 +477,9 @@ class Session(ABC):
     run = staticmethod(blocking.run)
 
     def close(self) -> None:
-        """Report other copies of the secrets that this command changed, and close everything that was opened."""
+        """Finish the command's changes, and close everything that was opened."""
         try:
-            if "changes" in self.__dict__ and self.changes.entries:
-                self._report_changes()
+            self.finish_changes()
         finally:
             for resource in reversed(self._resources.values()):
                 if hasattr(resource, "close"):
@@ -492,7 +491,10 @@ class Session(ABC):
 
                 KeyPrompt.ask_passphrase = KeyPrompt.ask_mfa_code = KeyPrompt.connect_plugin = None
 
-    def _report_changes(self) -> None:
+    def finish_changes(self) -> None:
+        """Make the changes so far reach `fw run` or say why they do not, and name the copies that keep old values."""
+        if "changes" not in self.__dict__ or not self.changes.entries:
+            return
         changed, self.changes.entries = self.changes.entries, {}
         if not self.dry_run and any(changed.values()):
             from ..records.deletions import record_deletions
@@ -502,8 +504,13 @@ class Session(ABC):
             may_have_copies = self.may_have_copies
         except FactoryWagerError:  # a broken manifest, which this command did not need
             return
+        self._check_changes(changed)
         if may_have_copies:
             self._report_other_copies(changed)
+
+    @abstractmethod
+    def _check_changes(self, changed: Mapping[tuple[str, Ref], bool]) -> None:
+        """Update the project's dotenv files, and tell the user if `fw run` does not deliver a changed value."""
 
     @abstractmethod
     def _report_other_copies(self, changed: Mapping[tuple[str, Ref], bool]) -> None:

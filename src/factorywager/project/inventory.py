@@ -5,7 +5,7 @@ Taking it keeps no value, unlocks no protected secret, and runs no command. Stor
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, cast
 
@@ -161,14 +161,13 @@ class Inventory:
             found[each.variable] += [
                 location for item in each.chain for location in by_source.get((item.source, each.variable), ())
             ]
-        for each in wanted:
-            places = [*found[each.variable], *_find_lines(resolver, each)]
+        by_variable = {each.variable: [*found[each.variable], *_find_lines(resolver, each)] for each in wanted}
+        for name, places in by_variable.items():
             entries = [place for place in places if place.kind == "store" and (place.ref or place.error)]
-            resolver.dotenv.record_entries(
-                each.variable, [place.ref.service if place.ref else None for place in entries]
-            )
-            used = yield from _choose_used(resolver, places)
-            self._add([location._replace(is_used=location is used, is_selected=is_selected) for location in places])
+            resolver.dotenv.record_entries(name, [place.ref.service if place.ref else None for place in entries])
+        used = yield from _choose_used(resolver, by_variable)
+        for name, places in by_variable.items():
+            self._add([place._replace(is_used=place is used[name], is_selected=is_selected) for place in places])
 
     def _ask_source(
         self, resolver: Resolver, source: Source, wanted: Sequence[Declaration], deadline: Deadline
@@ -309,10 +308,37 @@ def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[ValueL
                 yield ValueLocation(declaration, "dotenv", file.path, resolver)
 
 
-def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[ValueLocation | None]:
-    """Return the place that `run` takes a value from, among those of one variable in one folder and profile."""
+def _choose_used(
+    resolver: Resolver, by_variable: Mapping[str, Sequence[ValueLocation]]
+) -> Flow[dict[str, ValueLocation | None]]:
+    """Return the place that `run` takes each variable from, among those in one folder and profile."""
+    used: dict[str, ValueLocation | None] = {}
+    # The variables that the team has too, by the two stores. Each is listed once for all of them.
+    shared: dict[tuple[Operations, Operations], list[tuple[ValueLocation, ValueLocation]]] = {}
+    for name, places in by_variable.items():
+        usable = _list_usable(resolver, places)
+        first = used[name] = next(iter(usable), None)
+        team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)
+        if first and first.operations and first.operations.name != "team" and team and team.operations:
+            shared.setdefault((first.operations, team.operations), []).append((first, team))
+    for (own_store, team_store), both in shared.items():
+        from .team_copies import TeamCopies
+
+        copies = TeamCopies(resolver.manifest, own_store, team_store, Settings.current().named_store)
+        pairs = [
+            (pair, team) for own, team in both for pair in copies.list_pairs(own.declaration) if pair.own == own.ref
+        ]
+        outdated = yield from copies.find_outdated([pair for pair, team in pairs if pair.team == team.ref])
+        inherited = yield from copies.find_inherited(team.declaration for pair, team in pairs if pair.team != team.ref)
+        replaced = {pair.name for pair in (*outdated, *inherited)}
+        used |= {team.variable: team for _, team in both if team.variable in replaced}
+    return used
+
+
+def _list_usable(resolver: Resolver, places: Sequence[ValueLocation]) -> list[ValueLocation]:
+    """Return the places of one variable that `run` would ask, in order."""
     if not places:
-        return None
+        return []
     declaration = places[0].declaration
     layout = resolver.dotenv.layout_by_variable.get(declaration.variable)
     primary = None if layout is None else layout.find_primary_file(declaration.variable)
@@ -328,19 +354,8 @@ def _choose_used(resolver: Resolver, places: Sequence[ValueLocation]) -> Flow[Va
         declaration.variable
     )
     if not usable or (is_decided and resolver.dotenv.read_caller_value(declaration.variable) is None):
-        return line
-    first = usable[0]
-    team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)
-    if team is not None and team.operations is not None and first.operations and first.operations.name != "team":
-        from .team_copies import TeamCopies
-
-        copies = TeamCopies(resolver.manifest, first.operations, team.operations, Settings.current().named_store)
-        for pair in copies.list_pairs(declaration):
-            if (pair.own, pair.team) == (first.ref, team.ref) and (yield from copies.is_outdated(pair)):
-                return team
-            if pair.own == first.ref and pair.team != team.ref and (yield from copies.find_inherited([declaration])):
-                return team
-    return first
+        return [] if line is None else [line]
+    return usable
 
 
 def _is_shadowed(entry: str) -> bool:

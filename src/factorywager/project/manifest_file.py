@@ -161,6 +161,23 @@ class ManifestFile(NamedTuple):
             hint = f"add a [secrets.{next(iter(declarations))}] table manually"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
 
+    def plan_variable(self, variable: str, keys: Mapping[str, Any]) -> ManifestChange:
+        """Like `plan_declarations` for one variable, which ``[dotenv]`` then governs too."""
+        import tomllib
+
+        change = self.plan_declarations({variable: keys})
+        table: Any = tomllib.loads(self.text.replace("\r\n", "\n"))
+        path = (*self.parent_tables, "dotenv", "variables")
+        for name in path:
+            table = table.get(name)
+            if table is None:  # without that list, it governs every variable
+                return change
+        try:
+            return self.plan_change(append_to_list(change.after.decode(), path, variable))
+        except UneditableManifestError as error:
+            hint = f"declare {variable} manually, and add it to `variables` under [dotenv]"
+            raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
+
     def plan_request_rule(self, variable: str, request: str, position: str = "") -> ManifestChange:
         """The change that lets one more request carry a variable's value.
 

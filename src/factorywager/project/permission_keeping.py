@@ -54,7 +54,7 @@ def _load(selected: Sequence[str]) -> Project:
 
 def _is_plain_declaration(project: Project, variable: str) -> bool:
     """Whether the declaration has no key that `set` does not write, such as a command that generates the value."""
-    return {f"{variable}.", f"{variable}.name"}.issuperset(
+    return {f"{variable}.", f"{variable}.name", f"{variable}.required"}.issuperset(
         key for key in project.manifest.document["origins"] if key.startswith(f"{variable}.")
     )
 

@@ -170,10 +170,12 @@ class TeamCopies:
         dates = {pair: team for pair, (_, team) in (yield from self._read_dates(pairs)).items() if team is not None}
         return {pair for pair, team in dates.items() if team_overrides.is_override(self.own.name, pair.own, team)}
 
-    def is_outdated(self, pair: EntryPair) -> Flow[bool]:
-        """See `TeamDifference.is_outdated`."""
-        dates = (yield from self._read_dates([pair]))[pair]
-        return None not in dates and self._find_changed(pair, dates) == "team"
+    def find_outdated(self, pairs: Collection[EntryPair]) -> Flow[list[EntryPair]]:
+        """The pairs to which `TeamDifference.is_outdated` applies; no value is read."""
+        found = yield from self._read_dates(pairs)
+        return [
+            pair for pair, dates in found.items() if None not in dates and self._find_changed(pair, dates) == "team"
+        ]
 
     def is_protected(self, pair: EntryPair) -> Flow[bool]:
         """Whether the user's entry is protected."""

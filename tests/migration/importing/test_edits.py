@@ -71,8 +71,9 @@ def enter_worktree(command: CommandLine) -> None:
         ("LINE\nSTRIPE_KEY='changeme'", "changeme"),
     ],
 )
-def test_a_live_line_wins_without_a_warning(shop: CommandLine, line: str, value: str) -> None:
+def test_a_live_line_wins_and_is_named_once(shop: CommandLine, line: str, value: str) -> None:
     replace_line(shop, "STRIPE_KEY", line)
+    assert "run `fw setup STRIPE_KEY`" in shop("run", "--", "true").err
     assert shop("run", "--", "true").err == ""
     got = run_env(shop)
     assert (got.get("STRIPE_KEY", value), got["DATABASE_URL"]) == (value, URL)
@@ -129,7 +130,7 @@ def test_the_file_of_the_selected_profile_decides(command: CommandLine, loader: 
     write(command, {".env.production": f"STRIPE_KEY={value}\n"})
     assert export(command) == {"STRIPE_KEY": OTHER}
     command.env["FACTORYWAGER_PROFILE"] = "production"
-    assert command("run", "--", "true").err == ""
+    assert "run `fw setup STRIPE_KEY --profile production`" in command("run", "--", "true").err
     assert set(run_env(command).values()) == {value}
     assert export(command).get("STRIPE_KEY", "") == value
     assert command("setup", "STRIPE_KEY", stdin=f"{SECRET}\n".encode()).status == 0

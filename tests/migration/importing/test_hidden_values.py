@@ -22,9 +22,7 @@ def _import_and_edit(command: CommandLine, line: str) -> None:
     write(command, {".env": f"PORT=80\r\n{line}\r\n"})
 
 
-@pytest.mark.parametrize(
-    ("line", "state"), [("API_TOKEN=", "empty"), ("export API_TOKEN='dummy'", "set"), (_OFF, "commented out")]
-)
+@pytest.mark.parametrize(("line", "state"), [(f"export API_TOKEN='{SECRET}x'", "set"), (_OFF, "commented out")])
 def test_set_and_rotate_name_the_line(command: CommandLine, line: str, state: str) -> None:
     _import_and_edit(command, line)
     for words in (["set", "API_TOKEN"], ["rotate", "API_TOKEN", "--driver", "by-hand"]):

@@ -10,7 +10,6 @@ from ..options import DryRunOptions
 from ..results import Result, Table
 from ..secrets.labels import label_secret
 from ..secrets.naming import resolve_for_changing, resolve_for_reading
-from ..secrets.remaining_values import warn_if_unused
 from ..session import Session
 from ..times import format_iso, format_local
 
@@ -61,7 +60,6 @@ def restore_version(session: Session, options: DryRunOptions, name: str, version
     ref = resolve_for_changing(session, name)
     number = find_latest_two_versions(session, ref)[0] if version is None else version
     session.run(session.operations.restore(ref, number))
-    warn_if_unused(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

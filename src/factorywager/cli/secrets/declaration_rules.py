@@ -1,4 +1,4 @@
-"""Check an entry against its declarations in the manifest, for commands that change or delete it."""
+"""Check an entry against its declarations in the manifest, before a command stores it."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from ...model.fields import InvalidValueError
 from ...model.storable import require_storable
 from ...project.manifest import conversion
-from .naming import find_declared_variable, find_project, list_declarations
+from .naming import list_declarations
+from .remaining_values import make_reported_variables
 
 if TYPE_CHECKING:
     from ...model import Ref, Secret
@@ -27,24 +28,12 @@ def find_value_problem(declaration: Declaration, value: Secret) -> str | None:
     return None
 
 
-def warn_if_invalid(session: Session, ref: Ref, value: Secret) -> None:
+def warn_of_invalid_value(session: Session, ref: Ref, value: Secret) -> None:
     """Warn about each variable for which `run` will reject this value."""
     for declaration in list_declarations(session, ref):
         if (problem := find_value_problem(declaration, value)) is not None:
+            session.get_cached(make_reported_variables).add(declaration.variable)
             session.output.warning(
                 f"{declaration.variable} {problem}; `fw run` will fail until you fix the value or its rule in the "
                 f"manifest"
-            )
-
-
-def warn_if_required(session: Session, ref: Ref) -> None:
-    """Warn of each variable without which programs will not start once this entry is deleted."""
-    project = find_project(session, ref.service)
-    for declaration in list_declarations(session, ref):
-        if project is not None and project.manifest.requires(declaration):
-            is_here = find_declared_variable(session, ref) == declaration.variable
-            command = f"run `fw delete {declaration.variable}{session.profile_option} --undeclare`"
-            session.output.warning(
-                f"the manifest still requires {declaration.variable}; if you no longer need it, "
-                f"{command if is_here else 'remove its declaration'}"
             )

@@ -117,7 +117,7 @@ def list_candidates(session: Session, name: str, *, reading: bool = True) -> Ite
     is_named, is_project = not _uses_project(session, name), not _is_outside_project(session, name)
     services = [ref.service] if is_named else session.services
     project = find_project(session, ref.service)
-    declaration = project and _find_declaration(project.manifest, ref.name)
+    declaration = project and find_declaration(project.manifest, ref.name)
     if declaration is not None and not is_named and (refs := _list_declared_entries(session, declaration)):
         if ref.name not in (declaration.variable, declaration.entry):
             yield from (Ref(service, name) for service in services)
@@ -151,7 +151,7 @@ def list_shared_candidates(session: Session, name: str) -> list[Ref]:
 def find_named_declaration(session: Session, name: str) -> Declaration | None:
     """The declaration that a name means, in any spelling, unless the user has named a service."""
     manifest = current.manifest(session) if _uses_project(session, name) else None
-    return None if manifest is None else _find_declaration(manifest, name)
+    return None if manifest is None else find_declaration(manifest, name)
 
 
 def match_name(session: Session, pattern: str, ref: Ref) -> bool:
@@ -200,7 +200,8 @@ def is_fixed_name(session: Session, name: str) -> bool:
     return name in NAME_OF_VARIABLE.values() and find_named_declaration(session, name) is None
 
 
-def _find_declaration(manifest: Manifest, name: str) -> Declaration | None:
+def find_declaration(manifest: Manifest, name: str) -> Declaration | None:
+    """The declaration of a variable or entry, in any spelling."""
     if name in manifest.declarations:
         return manifest.declarations[name]
     declarations = manifest.declarations.values()
@@ -251,7 +252,7 @@ def _name_new_entry(session: Session, name: str) -> Ref:
 
     project, service = find_project(session, ref.service), ref.service
     names = [variable_to_entry_name(ref.name), ref.name] if is_typed_as_variable(ref.name) else [ref.name]
-    if project is not None and (declaration := _find_declaration(project.manifest, ref.name)) is not None:
+    if project is not None and (declaration := find_declaration(project.manifest, ref.name)) is not None:
         refs = _list_declared_entries(session, declaration) if _uses_project(session, name) else []
         refs = refs or project.manifest.list_refs(declaration, "store", service)
         home = project.manifest.find_home_service(declaration.variable)

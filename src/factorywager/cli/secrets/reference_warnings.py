@@ -15,16 +15,19 @@ if TYPE_CHECKING:
     from ..session import Session
 
 
-def warn_of_referring_files(session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None) -> None:
+def warn_of_referring_files(
+    session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None, includes_imported: bool = True
+) -> None:
     """Warn of each file in which a migration has put a reference to an entry that is about to be removed.
 
     Args:
         purging: whether the copies that could restore the value are removed too.
         instead: the reference that the files need from now on, if the entry has another name then.
+        includes_imported: whether to name the project's dotenv files too, whose lines follow the manifest.
     """
     with suppress(UnavailableError):  # without a home directory
         if os.path.isdir(f"{default_vault_directory()}{os.sep}migrations"):
-            _warn(session, ref, purging=purging, instead=instead)
+            _warn(session, ref, purging=purging, instead=instead, includes_imported=includes_imported)
 
 
 def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
@@ -47,7 +50,7 @@ def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Cont
                 )
 
 
-def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> None:
+def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None, includes_imported: bool) -> None:
     from ...project.migrated.file_references import find_file_references
 
     try:
@@ -59,11 +62,13 @@ def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None) -> 
 
     store = "" if session.options.store is None else f" --store {quote_argument(session.options.store)}"
     for file, run in found:
-        if instead is not None:
-            if not _is_imported(session, file):  # those lines follow the manifest
-                session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
+        is_imported = _is_imported(session, file)
+        if is_imported and not includes_imported:
             continue
-        if _is_imported(session, file):
+        if instead is not None:
+            session.output.warning(f"{file} refers to {ref}; change the reference to {instead}")
+            continue
+        if is_imported:
             advice = f"to restore the file, undo its import with `fw import --undo{store}`"
         else:
             advice = (

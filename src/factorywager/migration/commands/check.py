@@ -91,7 +91,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
             groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
             failure = _find_failure(session, outcomes)
             if failure is None and manifest.dotenvs:
-                from .check_files import try_delivery
+                from ...project.dotenv.dry_run import try_delivery
 
                 delivery_error = session.run(try_delivery(current.resolver(session), outcomes, warnings))
         finally:
@@ -127,8 +127,8 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
+    from ...project.dotenv.dry_run import try_delivery
     from ...project.outcome import wipe_outcomes
-    from .check_files import try_delivery
 
     count = 0
     for member in current.resolver(session).open_members():

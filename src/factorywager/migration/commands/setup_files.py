@@ -7,9 +7,10 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...cli.project import current
+from ...cli.project.linking import link_variables
 from ...flow import Deadline
-from ...project.dotenv.hiding import find_hiding_lines
-from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies, plan_links
+from ...project.dotenv.hiding import find_hidden_values
+from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
 from ...project.dotenv.values import is_sample, list_used_variables
 from ...project.folder_services import find_folder_service, plan_service_record
 from ...project.manifest.compiled import DEFAULT_PROFILE
@@ -54,25 +55,16 @@ def apply_dotenv_lines(resolver: Resolver, outcomes: Mapping[str, ValueOutcome])
 
 
 def link_stored_secrets(session: Session, resolver: Resolver, wanted: Collection[str]) -> bool:
-    """Replace the samples of stored secrets in the dotenv files, as `plan_links` says; returns whether any were."""
-    has_linked = False
+    """Give every stored secret its line in the dotenv files; returns whether a file changed.
+
+    Args:
+        wanted: the variables that the user has just named or entered, which switches them on.
+    """
     dotenv = resolver.dotenv
     outcomes = session.run(resolver.resolve_all(list(dotenv.layout_by_variable)))
     is_stored = {name for name, each in outcomes.items() if dotenv.is_stored(each)}
-    values = reveal_and_wipe(outcomes)
-    for layout in dotenv.layouts:
-        stored = {
-            name: value
-            for name, value in values.items()
-            if name in is_stored and dotenv.layout_by_variable[name] is layout
-        }
-        deadline = Deadline(session.options.timeout)
-        for change, names in session.run(plan_links(layout, resolver.manifest, stored, wanted, deadline)):
-            change.write()
-            session.output.note(f"Updated {os.path.relpath(change.path)} to use the stored {join_names(names)}.")
-            has_linked = True
-    del resolver.dotenv
-    return has_linked
+    stored = {name: value for name, value in reveal_and_wipe(outcomes).items() if name in is_stored}
+    return link_variables(session, resolver, stored, named=wanted, is_setup=True)
 
 
 def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
@@ -96,8 +88,8 @@ def mark_checkout_imported(session: Session, resolver: Resolver) -> None:
             if change is not None:
                 change.write()
     del resolver.dotenv
-    for warning in session.run(find_hiding_lines(resolver, resolver.dotenv.layout_by_variable)):
-        session.output.warning(warning)
+    for line in session.run(find_hidden_values(resolver, resolver.dotenv.layout_by_variable)):
+        session.output.warning(line.warning)
 
 
 def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[str]:

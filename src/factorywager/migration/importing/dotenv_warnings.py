@@ -7,7 +7,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from ...project.dotenv.defaults import list_setter_warnings
-from ...project.dotenv.hiding import find_hiding_lines
+from ...project.dotenv.hiding import find_hidden_values
 from .cautions import list_reader_warnings
 from .plaintext import list_plaintext_warnings
 from .readers import RepositorySurvey
@@ -29,7 +29,8 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
         try:
             for layout in each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]:
                 if not offline:
-                    warnings += yield from find_hiding_lines(each, layout.table.variables)
+                    hidden = yield from find_hidden_values(each, layout.table.variables)
+                    warnings += [line.warning for line in hidden]
                 warnings += yield from list_plaintext_warnings(layout)
                 warnings += list_setter_warnings(layout)
                 warnings += list_reader_warnings(layout, survey(layout.search_root))

@@ -14,10 +14,12 @@
     profiles.py   the selected profile's own entries, and its values that cannot reach the program
     settings.py   the variables that an imported file sets and the manifest does not declare
     values.py     values that are still in a file, or are built from other variables
-    hiding.py     the warning about a line that keeps a stored value from the program
+    hiding.py     the line, or the lack of one, that keeps a stored value from the program
+    linking.py    plans the edits that give a stored secret its line; rewriting.py makes their text
     relinking.py  turns a comment into a reference when another file sets the variable
     delivery.py   the variables that a program gets
     line_reader.py  the stored values behind the lines of other profiles, files and apps
+    dry_run.py    what `run` would warn of or reject, without a program
     preload.cjs   expands references for Node loaders that do not; preload_foreman.rb does so for foreman
 
 docs/adr/0032-dotenv-precedence.md has the design and the rejected alternatives.

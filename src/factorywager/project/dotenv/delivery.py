@@ -46,7 +46,7 @@ class DeliveryRequest(NamedTuple):
         is_hook: whether it is the shell hook, which never prompts, and skips members that the user has not allowed.
         advise: shows a suggestion about the files, which the program's values do not depend on.
         includes_members: whether the program gets the secrets of the apps below too.
-        mention: shows a fact that needs no action, once.
+        mention: shows a fact that needs no action, once; ``None`` saves the search for such facts.
         may_edit: whether a comment may become a reference; see `relinking`.
     """
 
@@ -60,7 +60,7 @@ class DeliveryRequest(NamedTuple):
     is_hook: bool = False
     advise: Callable[[str], None] = lambda _: None
     includes_members: bool = True
-    mention: Callable[[str], None] = lambda _: None
+    mention: Callable[[str], None] | None = None
     may_edit: bool = False
 
 
@@ -101,8 +101,9 @@ class DotenvDelivery:
         self._resolver = resolver
         self._request = request
         environment = resolver.dotenv.select_caller_variables(request.environment, callers_first=request.callers_first)
+        self._mention = request.mention or (lambda _: None)
         self.router = VariableRouter(
-            request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, request.mention
+            request.argv, environment, resolver.manifest.profiles, request.warn, request.advise, self._mention
         )
         self._reader = LineReader(request, self.router)
         self.declared_elsewhere = self._reader.declared
@@ -244,7 +245,7 @@ class DotenvDelivery:
             self._blank.append(name)
             self._from_files.add(name)
         elif dotenv.find_disabling_file(name) is None and self._resolver.manifest.requires(outcome.declaration):
-            self._request.mention(f"{name} has no value, and {reason}; run `fw setup {name}` if your app needs it")
+            self._mention(f"{name} has no value, and {reason}; run `fw setup {name}` if your app needs it")
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
@@ -304,6 +305,7 @@ class DotenvDelivery:
         self.unset += [name for name in layout.table.variables if resolver.dotenv.is_stale(name)]
         values = {**values, **(yield from self._deliver_undeclared(resolver, layout, plain))}
         self.router.warn_of_op_references(layout, plain)
+        yield from self._mention_hidden_values(resolver, layout)
         for file in layout.imported:
             lines = [line for line in file.lines.values() if line.form == "reference"]
             if not self.router.may_load(layout, file):
@@ -322,6 +324,19 @@ class DotenvDelivery:
                 if self._is_chosen_by_outer_run(line):
                     continue
                 self._set_reference(layout, file, line, found.get(line.name), plain)
+
+    def _mention_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
+        """Name the stored values that have come after their lines, as with `git pull`."""
+        names = [name for name in layout.table.variables if not _is_linked(layout, name)]
+        if not names or self._request.mention is None:
+            return
+        from .hiding import find_hidden_values
+
+        wanted = [
+            name for name in names if self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
+        ]
+        for line in (yield from find_hidden_values(resolver, wanted, ("sample", "unlinked"))):
+            self._mention(line.warning)
 
     def _deliver_undeclared(
         self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
@@ -488,6 +503,14 @@ def _select_refs(line: DotenvLine, refs: Sequence[Ref]) -> list[Ref]:
 
 def _needs_plain(layout: DotenvLayout) -> bool:
     return any(not each.expands and not each.preloadable for each in layout.loaders)
+
+
+def _is_linked(layout: DotenvLayout, name: str) -> bool:
+    """Whether a variable's line, or the lack of one, is right for every loader. It spares most runs a closer look."""
+    line = layout.find_line(name)
+    if line is not None and line.form != "comment":
+        return line.form == "reference" or "${" in line.text
+    return TURBO not in layout.table.loaders and not any(loader.ignores_environment for loader in layout.loaders)
 
 
 def _is_value(line: DotenvLine | None) -> bool:

@@ -1,52 +1,150 @@
-"""Warn when a line in a dotenv file overrides or disables a stored value."""
+"""Find the line, or the lack of one, that keeps a stored value from the program."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from contextlib import closing
-from typing import TYPE_CHECKING
+import os
+from collections.abc import Collection, Iterable
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from ...flow import Flow
-from ..inventory import take_inventory
+from ...model.named_tuple import NamedTuple
+from ..location import get_current_directory, is_within
+from .loaders import TURBO
 from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
+    from ...flow import Flow
     from ..resolver import Resolver
+    from .layout import DotenvFile, DotenvLayout
+
+HidingKind: TypeAlias = Literal["sample", "typed", "disabled", "unlinked"]
 
 
-def describe_hiding_line(resolver: Resolver, variable: str) -> str | None:
-    """A warning with advice, for a variable that has a stored value; ``None`` if no line hides it.  Reads no store."""
-    if not resolver.manifest.dotenvs or (layout := resolver.dotenv.layout_by_variable.get(variable)) is None:
+class HidingLine(NamedTuple):
+    """Why a program does not get a variable's stored value.
+
+    Attributes:
+        kind: ``sample`` is an empty line, a placeholder or the example's value. The user has ``typed`` any other value,
+            or ``disabled`` the link. ``unlinked`` means that a loader needs a reference, and the file has none.
+        file: the file that has the line, or lacks it.
+        warning: a sentence that names the variable and the next step.
+    """
+
+    variable: str
+    kind: HidingKind
+    file: DotenvFile
+    warning: str
+
+
+def find_hiding_line(resolver: Resolver, variable: str) -> HidingLine | None:
+    """Return what would hide a stored value of this variable, if anything.  Reads no store."""
+    layout = resolver.dotenv.layout_by_variable.get(variable) if resolver.manifest.dotenvs else None
+    if layout is None:
         return None
-    consequence = "so `fw run` does not pass the stored value"
-    if (disabled := resolver.dotenv.find_disabling_file(variable)) is not None:
-        return (
-            f"{variable} is commented out in {disabled.format_location(variable)}, {consequence}; "
-            "remove one # to use it again"
+    disabling = resolver.dotenv.find_disabling_file(variable)
+    if disabling is not None:
+        warning = (
+            f"{variable} is commented out in {disabling.format_location(variable)}, so `fw run` does not pass the "
+            "stored value; remove one # to use it again"
         )
-    file, primary = resolver.dotenv.find_overriding_file(variable), layout.find_primary_file(variable)
-    if file is None and primary is not None:
-        overriding = (each for each in layout.find_other_files(variable, primary) if each.overrides(primary))
-        file = next(
-            (each for each in overriding if not each.lines[variable].refers_to_store and not layout.may_override(each)),
-            None,
-        )
-    if file is None:
-        return None
-    line = file.lines[variable]
-    can_link = file is primary and is_sample(layout, line) and not list_used_variables(line.text)
-    fix = f"run `fw setup {variable}`" if can_link else "remove that line"
-    if file is primary and not can_link and any(each.ignores_environment for each in layout.loaders):
-        fix += f" and run `fw setup {variable}`"
-    state = "set" if line.text.strip("'\"") else "empty"
-    return f"{variable} is {state} in {file.format_location(variable)}, {consequence}; {fix} to use it"
+        return HidingLine(variable, "disabled", disabling, warning)
+    overriding = resolver.dotenv.find_overriding_file(variable) or _find_local_override(layout, variable)
+    if overriding is not None:
+        return _describe_override(resolver, layout, overriding, variable)
+    return _find_missing_reference(resolver, layout, variable)
 
 
-def find_hiding_lines(resolver: Resolver, names: Iterable[str]) -> Flow[list[str]]:
-    """A warning for each of these variables that has a stored value, which a line keeps from the program."""
-    warnings = {name: text for name in names if (text := describe_hiding_line(resolver, name))}
-    if not warnings:
+def find_hidden_values(
+    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None = None
+) -> Flow[list[HidingLine]]:
+    """Return the hiding lines of those variables that have a stored value.  No value is read.
+
+    Args:
+        kinds: only lines of these kinds.
+    """
+    candidates = {line.variable: None for line in _list_hiding_lines(resolver, names, kinds)}
+    if not candidates:
         return []
-    with closing((yield from take_inventory(resolver, warnings, everywhere=False))) as inventory:
-        stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
-    return [text for name, text in warnings.items() if name in stored]
+    from ..inventory import take_inventory
+
+    inventory = yield from take_inventory(resolver, candidates, everywhere=False)
+    stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
+    # Look again: the inventory has told the layouts which variables have an entry in the selected profile.
+    return _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds)
+
+
+def _list_hiding_lines(
+    resolver: Resolver, names: Iterable[str], kinds: Collection[HidingKind] | None
+) -> list[HidingLine]:
+    lines = (find_hiding_line(resolver, name) for name in names)
+    return [line for line in lines if line is not None and (kinds is None or line.kind in kinds)]
+
+
+def _find_local_override(layout: DotenvLayout, variable: str) -> DotenvFile | None:
+    """The ``.local`` twin of the variable's file, if that has a value of its own."""
+    primary = layout.find_primary_file(variable)
+    if primary is None:
+        return None
+    for file in layout.find_other_files(variable, primary):
+        if file.overrides(primary) and not file.lines[variable].refers_to_store and not layout.may_override(file):
+            return file
+    return None
+
+
+def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFile, variable: str) -> HidingLine:
+    line = file.lines[variable]
+    is_primary = file is layout.find_primary_file(variable)
+    has_sample = is_primary and is_sample(layout, line) and not list_used_variables(line.text)
+    is_editable = is_primary and is_within(file.real_path, layout.search_root)
+    setup = _advise_command(resolver, layout, f"setup {variable}")
+    if has_sample and is_editable:
+        fix = setup
+    elif is_editable and any(loader.ignores_environment for loader in layout.loaders):
+        fix = f"remove that line and {setup}"
+    else:
+        fix = "remove that line"
+    state = "set" if line.text.strip("'\"") else "empty"
+    warning = (
+        f"{variable} is {state} in {file.format_location(variable)}, so `fw run` does not pass the stored value; "
+        f"{fix} to use it"
+    )
+    return HidingLine(variable, "sample" if has_sample else "typed", file, warning)
+
+
+def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: str) -> HidingLine | None:
+    """The file that lacks a reference, if a reader gets a value in no other way."""
+    profiles = resolver.manifest.profiles
+    files = [file for file in layout.imported if file.mode is None or file.mode in profiles]
+    lines = [file.lines[variable] for file in files if variable in file.lines]
+    if not files or any(line.form == "reference" or list_used_variables(line.text) for line in lines):
+        return None
+    has_sample = any(not line.refers_to_store for line in lines)
+    readers = [
+        loader.title
+        for loader in layout.loaders
+        if loader.ignores_environment or (loader.overrides and has_sample)
+        if loader.expands or loader.preloadable
+    ]
+    if TURBO in layout.table.loaders:
+        readers.append("Turborepo")
+    if not readers or not resolver.manifest.declarations[variable].allows_delivery("run"):
+        return None
+    if any(line.refers_to_store for line in lines):  # the loader came after the comment
+        fix = _advise_command(resolver, layout, "import")
+    else:
+        fix = _advise_command(resolver, layout, f"setup {variable}" if layout.is_set_up else "setup")
+    file = layout.find_primary_file(variable) or files[0]
+    warning = (
+        f"{os.path.relpath(file.path)} has no reference to {variable}, so {readers[0]} does not get the stored value; "
+        f"{fix} to add one"
+    )
+    return HidingLine(variable, "unlinked", file, warning)
+
+
+def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str) -> str:
+    """``run `fw COMMAND` ``, with the profile and the folder that it needs."""
+    from ..requirement import format_profile_command
+
+    advice = f"run `{format_profile_command(resolver.manifest, command)}`"
+    if is_within(get_current_directory(), layout.table.directory):
+        return advice
+    return f"{advice} in {os.path.relpath(layout.table.directory)}"

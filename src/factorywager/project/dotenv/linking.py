@@ -1,4 +1,4 @@
-"""Plan the dotenv edits of `fw setup` in a new checkout: copy example files, and add lines for stored secrets."""
+"""Plan edits of a checkout's dotenv files: copy example files, and add lines for stored secrets."""
 
 from __future__ import annotations
 
@@ -16,10 +16,11 @@ from ..manifest_file import ManifestChange
 from ..value_files import CREDENTIALS_FILE
 from .file_names import LOCAL_SUFFIX, parse_mode
 from .forms import choose_form
+from .header import HEADER
 from .layout import DotenvFile
 from .lines import make_reference
 from .loaders import TURBO
-from .rewriting import replace_lines
+from .rewriting import remove_link, replace_lines
 from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
@@ -32,12 +33,12 @@ _EXAMPLES: Final = (".example", ".sample", ".template", ".dist")
 
 def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
     """The missing files that have an example, each after the example's path."""
-    return [
-        (example, ManifestChange(path, None, raw))
-        for path, example in _find_examples(layout).items()
-        if not os.path.lexists(path)
-        and (raw := read_if_exists(os.path.realpath(example), CREDENTIALS_FILE)) is not None
-    ]
+    copies = []
+    for path, example in _find_examples(layout).items():
+        raw = None if os.path.lexists(path) else read_if_exists(os.path.realpath(example), CREDENTIALS_FILE)
+        if raw is not None:
+            copies.append((example, ManifestChange(path, None, raw)))
+    return copies
 
 
 def list_example_only(layout: DotenvLayout) -> Iterator[tuple[str, str, list[str]]]:
@@ -64,34 +65,57 @@ def plan_blanks(layout: DotenvLayout, names: Iterable[str], deadline: Deadline) 
     return None
 
 
-def plan_links(
-    layout: DotenvLayout, manifest: Manifest, stored: Mapping[str, str], wanted: Collection[str], deadline: Deadline
-) -> Flow[list[tuple[ManifestChange, list[str]]]]:
-    """The changes that give stored secrets the lines that `import` would have left, each with its variables.
+def list_editable_files(layout: DotenvLayout, manifest: Manifest, deadline: Deadline) -> Flow[list[DotenvFile]]:
+    """The selected profile's files in which a secret may get a line, the strongest first; they need not exist.
 
-    Only samples are replaced, and only in files that git does not track.  Beside moved lines, a sample or a line that
-    was commented out is how the user switches a secret off, so it stays.
-
-    Args:
-        stored: the values, by variable.
-        wanted: the variables that the user has just named or entered, which switches them on.
+    A file that git tracks only has defaults, unless `import` has moved secrets out of it and there is no other.
     """
     mode = next((each for each in reversed(manifest.profiles) if _list_paths(layout, each)), None)
-    paths = [path for path in _list_paths(layout, mode) if _is_own(layout, path)]
-    untracked = []
-    for path in paths:
-        if (yield from read_committed_file(path, deadline)) is None:
-            untracked.append(layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {}))
-    files = [file for file in layout.imported if file.path in paths]
+    untracked, imported = [], []
+    for path in _list_paths(layout, mode):
+        if not _is_own(layout, path):
+            continue
+        file = layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {})
+        committed = yield from read_committed_file(path, deadline)
+        if committed is None:
+            untracked.append(file)
+        elif _has_links(file):
+            imported.append(file)
+    return untracked or imported
+
+
+def plan_links(
+    layout: DotenvLayout,
+    manifest: Manifest,
+    editable: Sequence[DotenvFile],
+    stored: Mapping[str, str],
+    replaced: Collection[str],
+    *,
+    replaces_samples: bool,
+) -> list[tuple[ManifestChange, list[str]]]:
+    """The changes that give stored secrets the lines that `import` would have left, each with its variables.
+
+    Missing lines are added.
+
+    Args:
+        editable: see `list_editable_files`.
+        stored: the values, by variable.
+        replaced: the variables whose lines are replaced, whatever they are.
+        replaces_samples: whether all empty and sample lines are replaced too.
+    """
+    if not editable:
+        return []
+    files = [file for file in layout.imported if file.mode == editable[0].mode and _is_own(layout, file.path)]
     parts = {part for file in files for line in file.lines.values() for part in list_used_variables(line.text)}
     is_member = len(manifest.members) > 1 and layout.table.directory in manifest.members
-    is_linked = any(line.form != "value" for file in untracked for line in file.lines.values())
-    disabled = {name for file in untracked for name in (*file.disabled, *(file.lines if is_linked else ()))} - {*wanted}
+    owners = {name: file for file in reversed(editable) for name in (*file.disabled, *file.lines)}
+    fallback = next((file for file in editable if os.path.exists(file.path)), editable[0])
     texts: dict[str, dict[str, str]] = {}
-    for name, value in stored.items() if untracked else ():
-        if name in disabled or not _has_only_samples(layout, name, files, untracked):
+    for name, value in stored.items():
+        is_off = name in owners and (not replaces_samples or name not in owners[name].lines)
+        if name not in replaced and (is_off or not _has_only_samples(layout, name, files, editable)):
             continue
-        file = next((each for each in untracked if name in {*each.lines, *each.disabled}), untracked[0])
+        file = owners.get(name, fallback)
         choice = choose_form(layout, file, name, value, is_wanted=name in parts or is_member, is_shared=is_member)
         if choice.form == "reference":
             texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
@@ -103,6 +127,24 @@ def plan_links(
         (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))
         for path, new in texts.items()
     ]
+
+
+def plan_unlink(file: DotenvFile, name: str) -> ManifestChange | None:
+    """The change that removes a variable's comment or reference; ``None`` if the file has neither."""
+    before = _read_editable(file.real_path) if name in file.text else None
+    if before is None:
+        return None
+    after = remove_link(before, name)
+    return None if after == before else ManifestChange(file.real_path, before, after)
+
+
+def is_fresh(file: DotenvFile) -> bool:
+    """Whether no secret was ever moved out of a file.  In any other, a sample may be how the user switches one off."""
+    return not (_has_links(file) or file.disabled or HEADER[0] in file.text)
+
+
+def _has_links(file: DotenvFile) -> bool:
+    return file.has_form("comment") or file.has_form("reference")
 
 
 def _read_editable(path: str) -> bytes | None:

@@ -1,7 +1,8 @@
-"""Add and replace the comments and references of a dotenv file.  No I/O."""
+"""Add, replace and remove the comments and references of a dotenv file.  No I/O."""
 
 from __future__ import annotations
 
+import re
 from codecs import BOM_UTF8
 from collections.abc import Mapping
 
@@ -30,6 +31,18 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     return add_header(
         BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([rewritten, *added]).encode(errors="surrogateescape")
     )
+
+
+def remove_link(raw: bytes, name: str) -> bytes:
+    """The file without a variable's comment or reference, even if that is commented out.  A value stays."""
+    text = raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")
+    line = index_lines(text).get(name)
+    offset = list_disabled(text).get(name) if line is None else line.span[0]
+    if offset is None or (line is not None and not line.refers_to_store):
+        return raw
+    begin = max(text.rfind("\n", 0, offset), text.rfind("\r", 0, offset)) + 1
+    rest = re.sub(r"\A[^\r\n]*(?:\r\n?|\n)?", "", text[begin:])
+    return BOM_UTF8 * raw.startswith(BOM_UTF8) + (text[:begin] + rest).encode(errors="surrogateescape")
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:

@@ -328,7 +328,7 @@ class VariableRouter:
             return
         self._mention(
             f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
-            f"`fw import {_format_path(primary)}` to move it to the store"
+            f"`fw import {_format_path(primary)}` to store it, or remove that line if it is outdated"
         )
 
 

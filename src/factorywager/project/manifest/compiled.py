@@ -378,11 +378,14 @@ class Manifest:
             if table["kind"] not in READ_ONLY_KINDS and not table.get("readonly")
         ]
 
-    def truncate_chain(self, declaration: Declaration, kinds: Sequence[str]) -> Manifest:
-        """A copy in which a declaration's chain ends with its first source of one of these kinds."""
-        ends = (at + 1 for at, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds)
-        table = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
-        return Manifest({**self.document, "secrets": {**self.document["secrets"], declaration.variable: table}})
+    def truncate_chains(self, variables: Iterable[str], kinds: Sequence[str]) -> Manifest:
+        """A copy in which each of these variables' chains ends with its first source of one of these kinds."""
+        secrets = dict(self.document["secrets"])
+        for variable in variables:
+            declaration = self.declarations[variable]
+            ends = (at + 1 for at, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds)
+            secrets[variable] = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
+        return Manifest({**self.document, "secrets": secrets})
 
     def find_violated_groups(self, present: Iterable[str], visible: Sequence[str] | None = None) -> list[ViolatedGroup]:
         """The groups whose rule does not hold.

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, cast
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.remaining_values import warn_if_hidden
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
 from ....errors import FactoryWagerError, NotFoundError
@@ -106,7 +105,6 @@ def rotate_due(session: Session, rotations: Rotations, *, dry_run: bool) -> Resu
             failure = _keep_latest_error(session, failure, error)
         else:
             notes.append(describe_rotation(session, done[-1]))
-            warn_if_hidden(session, each.task.ref)
     status = _warn_needs_attention(session, wanted, skipped)
     return build_rotations_result(
         session, done, notes or "No secrets are due for rotation.", status=status, failure=failure

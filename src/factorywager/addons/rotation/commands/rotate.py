@@ -28,7 +28,6 @@ from ....api import database
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
 from ....cli.project import current
 from ....cli.results import Result
-from ....cli.secrets.declaration_rules import warn_if_invalid
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import (
     find_named_declaration,
@@ -38,7 +37,6 @@ from ....cli.secrets.naming import (
     resolve_for_changing,
     select_writable_service,
 )
-from ....cli.secrets.remaining_values import warn_if_hidden, warn_if_unused
 from ....cli.secrets.team_changes import choose_session, get_team_copy_updater
 from ....cli.session import Session
 from ....cli.terminal.secret_input import read_secret
@@ -58,7 +56,6 @@ from .revoking import parse_issuer_url, revoke_after_leak
 if TYPE_CHECKING:
     from .documents import RotationsShown
 
-_UNCHECKED_DRIVERS: Final = ("by-hand", "generated")  # drivers whose new values no server has judged
 _VERBS: Final = ("resume", "undo", "status", "due", "plan", "install_timer")
 
 
@@ -213,11 +210,6 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         )
     with _update_copies(session), warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
-    if task.driver in _UNCHECKED_DRIVERS and list_declarations(session, task.ref):
-        new = session.run(session.operations.require(task.ref))
-        warn_if_invalid(session, task.ref, new)
-        new.wipe()
-    warn_if_unused(session, task.ref)
     if not task.leaked:
         return build_rotations_result(session, [journal], describe_rotation(session, journal))
     session.output.note(describe_rotation(session, journal, remind=False))  # before a question
@@ -229,7 +221,6 @@ def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) 
     warn_of_copies(session, rotations, task)
     with _update_copies(session), warn_of_kept_secrets(session, task):
         journal = session.run(rotations.rotate(task))
-    warn_if_hidden(session, task.ref)
     session.output.note(describe_rotation(session, journal, remind=False))
 
 

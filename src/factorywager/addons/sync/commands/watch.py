@@ -43,6 +43,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         threading.Thread(target=partial(_watch_local_changes, session, changed), daemon=True).start()
     while True:
         _sync_once(session, options)
+        session.finish_changes()
         if changed.wait(options.every * (0.8 + os.urandom(1)[0] / 640)):  # or a team's machines would ask all at once
             threading.Event().wait(_DEBOUNCE)
             changed.clear()

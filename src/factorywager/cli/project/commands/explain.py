@@ -76,10 +76,10 @@ def run(session: Session, options: Options) -> Result[Explanation]:
         outcome = found[options.name]
         others = _list_other_locations(session, outcome)
         if manifest.dotenvs:
-            from ....project.dotenv.hiding import find_hiding_lines
+            from ....project.dotenv.hiding import find_hidden_values
 
-            for warning in session.run(find_hiding_lines(resolver, [options.name])):
-                session.output.warning(warning)
+            for line in session.run(find_hidden_values(resolver, [options.name])):
+                session.output.warning(line.warning)
         info = session.run(resolver.find_info(outcome))
         changed = info and (info.modified or info.created)
     due = None if outcome is None else describe_due_dates(session, {options.name: outcome}).get(options.name)

@@ -4,7 +4,7 @@ The secret's history and expiry date are copied too, if the target store support
 
 TARGET is a name or a reference such as `fw://SERVICE/NAME`. With `--to-service` or `--to-store`, omit TARGET to keep
 the same name. If the target already has a different value, you are asked before it is replaced; `--yes` skips the
-question.
+question. In a project, a TARGET such as NEW_TOKEN becomes a variable, as with `fw set`.
 """
 
 from __future__ import annotations

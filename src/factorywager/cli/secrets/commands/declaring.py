@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Mapping
+from contextlib import closing
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....errors import FactoryWagerError
 from ....model.ref import looks_like_variable, variable_to_entry_name
 from ....model.standard_names import variable_for_name
+from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....project.manifest_file import find_nearest_manifest
 from ....project.permission_keeping import keep_permission
 from ...output import format_sentence
 from ...project import current
-from ..naming import find_named_declaration, is_typed_as_variable
+from ..naming import find_declaration, find_declared_variable, find_project, is_typed_as_variable
 
 if TYPE_CHECKING:
     from ....model import Ref
+    from ....project.dotenv.layout import DotenvFile, DotenvLayout
+    from ....project.project import Project
     from ...session import Session
 
 
@@ -25,64 +29,122 @@ class PendingDeclaration(NamedTuple):
 
     Attributes:
         variable: the environment variable's name.
-        root: the project's root directory; ``None`` if the variable is not to be declared.
-        entry: the entry's name, if it cannot be derived from the variable's.
-        profiles: the selected profiles.
+        project: the project that gets it; ``None`` if the variable is not to be declared.
+        keys: the keys of the declaration.
+        setting: the line that sets the variable, such as ``.env:3``, if it is a setting and stays one.
     """
 
     variable: str
-    root: str | None
-    entry: str | None
-    profiles: Sequence[str] = ()
+    project: Project | None
+    keys: Mapping[str, Any] = {}
+    setting: str | None = None
 
     @classmethod
     def plan(cls, session: Session, name: str, ref: Ref) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
-        At a terminal the user is asked. In a script, only a name that is written like a variable is declared.
+        At a terminal the user is asked. A script declares a name that is written like a variable, unless it names the
+        service too, and any name for which a dotenv file has an empty or sample line.
         """
-        manifest = current.manifest(session)
-        if name.startswith("fw://") or manifest is None or find_named_declaration(session, name) is not None:
+        project = find_project(session, ref.service)
+        is_plain = session.in_project and not name.startswith("fw://")
+        name = name if is_plain else ref.name
+        if project is None or find_declaration(project.manifest, name) is not None:
             return None
-        variable = name if is_typed_as_variable(name) else variable_for_name(ref.service, ref.name)
-        should_declare = is_typed_as_variable(name)
-        if not (should_declare or looks_like_variable(variable)) or ref.service not in manifest.services:
+        typed = name if is_plain else str(getattr(session.options, "name", name))
+        variable = typed if is_typed_as_variable(typed) else variable_for_name(ref.service, ref.name)
+        if not (is_typed_as_variable(typed) or looks_like_variable(variable)):
             return None
+        found = _find_line(session, project, variable)
+        has_sample = found is not None and _is_sample(*found, variable)
+        if found is not None and not has_sample and _is_setting(project, found[1], variable):
+            return cls(variable, None, setting=found[1].format_location(variable))
+        if not is_plain and found is None:
+            return cls(variable, None) if typed.isupper() and project.manifest.dotenvs else None
+        should_declare = found is not None or is_typed_as_variable(name)
         if session.can_prompt_at_terminal and not session.dry_run:
             question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
             should_declare = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
             if not should_declare:
                 return None
-        root = current.project(session).root if should_declare else None
-        return cls(
-            variable,
-            root,
-            None if ref.name in (variable, variable_to_entry_name(variable)) else ref.name,
-            session.settings.profiles,
-        )
+        return cls(variable, project if should_declare else None, _draft_keys(project, variable, ref))
 
-    def apply(self, *, dry_run: bool) -> str:
-        """Declare the variable; returns a note.  The value is stored, so a file that cannot be changed is no error."""
+    def apply(self, session: Session) -> list[str]:
+        """Declare the variable, and return the notes.  The value is stored, so a read-only manifest is no error."""
         by_hand = f"run `fw project add {self.variable}` so that `fw run` passes it to your app"
-        if self.root is None:
-            return format_sentence(by_hand)
-        keys = {} if self.entry is None else {"name": self.entry}
+        if self.setting is not None:
+            session.output.warning(
+                f"{self.variable} is a setting in {self.setting}, so `fw run` does not pass the stored value; "
+                "edit that line to change it"
+            )
+            return []
+        if self.project is None:
+            return [format_sentence(by_hand)]
         try:
-            file = find_nearest_manifest(
-                os.path.realpath(os.curdir), self.root
-            )  # now: the value's prompt may have waited for long
-            with keep_permission(self.variable, self.profiles):
-                file.plan_declarations({self.variable: keys}).write(dry_run=dry_run)
+            # Read now: the value's prompt may have waited for long.
+            file = find_nearest_manifest(os.path.realpath(self.project.directory), self.project.root)
+            with keep_permission(self.variable, session.settings.profiles):
+                file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
         except FactoryWagerError as error:
-            return f"Could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}."
-        return f"{'Would declare' if dry_run else 'Declared'} {self.variable} in {file.display_path}."
+            return [f"Could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}."]
+        note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable} in {file.display_path}."
+        return [note, *self._advise_sharing(session)]
+
+    def apply_in_place_of(self, session: Session, old: Ref) -> list[str]:
+        """Like `apply`, for a renamed secret.  The old variable passes on its rules, unless it has a value left."""
+        from ...project.declaration_removal import plan_removal
+        from ..remaining_values import has_any_value
+
+        variable = find_declared_variable(session, old)
+        if self.project is None or variable is None or has_any_value(session, variable):
+            return self.apply(session)
+        try:
+            removal = plan_removal(session, variable, hint="")
+            notes = removal.apply(session)
+        except FactoryWagerError:  # `after_change` says that it is still required
+            return self.apply(session)
+        keys = {key: setting for key, setting in removal.keys.items() if key != "name"}
+        return [*notes, *self._replace(keys={**keys, **self.keys}).apply(session)]
+
+    def _advise_sharing(self, session: Session) -> list[str]:
+        """In a team project, the note that a new variable has a value only on this machine."""
+        if session.dry_run or session.store == "team" or current.team_manifest(session) is None:
+            return []
+        return [
+            f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw team push "
+            f"{self.variable}{session.profile_option}{session.store_option}` and commit both files."
+        ]
 
 
-def advise_sharing(session: Session, pending: PendingDeclaration) -> list[str]:
-    """In a team project, the note that a new variable has a value only on this machine."""
-    if pending.root is None or session.dry_run or session.store == "team" or current.team_manifest(session) is None:
-        return []
-    return [
-        f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw team push "
-        f"{pending.variable}{session.profile_option}{session.store_option}` and commit both files."
-    ]
+def _draft_keys(project: Project, variable: str, ref: Ref) -> dict[str, Any]:
+    keys: dict[str, Any] = {}
+    if ref.name not in (variable, variable_to_entry_name(variable)):
+        keys["name"] = ref.name
+    profile = project.manifest.profiles[-1]
+    if profile != DEFAULT_PROFILE and ref.service.endswith(f"/{profile}"):  # the other profiles have no value
+        keys["required"] = [profile]
+    return keys
+
+
+def _find_line(session: Session, project: Project, variable: str) -> tuple[DotenvLayout, DotenvFile] | None:
+    """The imported file that has a line for a variable that is not declared."""
+    if not project.manifest.dotenvs:
+        return None
+    with closing(current.create_resolver(session, project)) as resolver:
+        layout = resolver.dotenv.layouts[-1].select_modes(project.manifest.profiles)
+    file = layout.find_primary_file(variable)
+    return None if file is None else (layout, file)
+
+
+def _is_sample(layout: DotenvLayout, file: DotenvFile, variable: str) -> bool:
+    from ....project.dotenv.values import is_sample
+
+    return file.lines[variable].refers_to_store or is_sample(layout, file.lines[variable])
+
+
+def _is_setting(project: Project, file: DotenvFile, variable: str) -> bool:
+    """Whether a line has a value that `import` would leave.  A profile may override that with a stored value."""
+    from ....formats.classification import find_suspicion
+
+    is_default = project.manifest.profiles[-1] == DEFAULT_PROFILE
+    return is_default and find_suspicion(variable, file.lines[variable].text.strip("'\"")) is None

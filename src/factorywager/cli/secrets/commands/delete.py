@@ -10,8 +10,9 @@ rotations is kept, and some remote stores keep deleted secrets for a while; `fw 
 In a project, only the project's own secrets are deleted; use `--service` for any other service. If `fw get NAME` would
 still find a value, for example in the service shared by all projects, a warning says where.
 
-`--undeclare` also removes the variable and its broker rules from factorywager.toml, so that `fw run` no longer requires
-it. At a terminal, you are offered this when you delete the last value of a required variable.
+`--undeclare` also removes the variable and its broker rules from factorywager.toml, and its line from `.env`, so that
+`fw run` no longer requires it. At a terminal, you are offered this when you delete the last value of a required
+variable.
 
 `fw delete --all --service NAME` deletes every secret in one service. It lists them and asks first; scripts must pass
 `--yes`. Each profile and each app of a monorepo has its own service, such as `local.shop/staging`.
@@ -29,10 +30,11 @@ from ...options import ConfirmedOptions, InternalOptions, flag, optional
 from ...results import Result
 from ...session import Session
 from ..labels import label_secret
-from ..naming import is_project_service, resolve_for_changing
+from ..naming import find_named_declaration, is_project_service, resolve_for_changing
 from ..reference_warnings import warn_of_referring_files
 
 if TYPE_CHECKING:
+    from ...project.declaration_removal import DeclarationRemoval
     from .documents import Deleted, DeletedService
 
 
@@ -53,25 +55,19 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
     if options.name is None:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     ref = resolve_for_changing(session, options.name)
-    is_project = is_project_service(session, ref.service)
-    removal = None
-    if is_project or options.undeclare:
-        from .undeclaring import offer_declaration_removal, plan_declaration_removal
-
-        removal = plan_declaration_removal(session, options.name) if options.undeclare else None
-    warn_of_referring_files(session, ref)
+    removal = _plan_declaration_removal(session, options.name) if options.undeclare else None
+    warn_of_referring_files(session, ref, includes_imported=removal is None)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
         session.confirm(ref, f"Delete {escape_text(label)} from {describe_store(session.store)}?")
     deleted = session.run(session.operations.delete(ref))
     if not (deleted or options.missing_ok or options.undeclare):
+        session.changes.entries.clear()  # the error says where the value is
         raise session.operations.missing(ref, "; nothing was deleted")
-    if is_project or not (deleted and session.has_named_service):
-        from ..remaining_values import warn_if_value_remains
+    if is_project_service(session, ref.service) or not (deleted and session.has_named_service):
+        from ..remaining_values import warn_of_other_entry
 
-        warn_if_value_remains(session, options.name, ref)
-    if is_project and removal is None:
-        removal = offer_declaration_removal(session, ref, may_ask=deleted and not (options.yes or options.dry_run))
+        warn_of_other_entry(session, options.name, ref)
     result: Result[Deleted | DeletedService] = Result(
         lambda: {
             "service": ref.service,
@@ -85,11 +81,27 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         else f"{label} is not in {describe_store(session.store)}; nothing to delete.",
     )
     if removal is not None:
+        session.finish_changes()  # while the manifest still says where the variable's other values are
         try:
             result.notes = (*result.notes, *removal.apply(session))
         except FactoryWagerError as error:  # the report must still say that the value is gone
             result.failure = error
     return result
+
+
+def _plan_declaration_removal(session: Session, name: str) -> DeclarationRemoval:
+    """Prepare the removal of the variable that a name means.
+
+    Raises:
+        ArgumentValueError: it is not declared.
+        ConflictError: the manifests mention it elsewhere too, or cannot be edited.
+    """
+    from ...project.declaration_removal import plan_removal
+
+    declaration = find_named_declaration(session, name)
+    if declaration is None:
+        raise ArgumentValueError("no variable with this name is declared in the manifest", hint="omit --undeclare")
+    return plan_removal(session, declaration.variable, hint="edit the manifest by hand, and omit --undeclare")
 
 
 def _delete_service(session: Session, options: Options) -> Result[Deleted | DeletedService]:

@@ -1,7 +1,7 @@
 """Edit a secret in your editor (`$VISUAL` or `$EDITOR`).
 
-The value is saved when the editor exits, if you changed it. If NAME does not exist, it is created. If you leave the
-file empty, you are asked whether to delete the secret.
+The value is saved when the editor exits, if you changed it. If NAME does not exist, it is created as with `fw set`. If
+you leave the file empty, you are asked whether to delete the secret.
 
 The temporary file is in an in-memory directory that only you can read. If none is available, as on Windows, you are
 asked before a private file on disk is used. vim, nano, emacs and VS Code are started with options that stop them from
@@ -24,12 +24,13 @@ from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_
 from ...project.current import team_manifest
 from ...results import Result
 from ...session import Session
-from ..declaration_rules import warn_if_invalid
+from ..declaration_rules import warn_of_invalid_value
 from ..editor import Editor
 from ..labels import label_secret
 from ..moving import EntryLocation, find_entry_info
 from ..naming import is_fixed_name, resolve_for_changing, resolve_for_storing
-from ..remaining_values import warn_if_unused, warn_if_value_remains
+from ..remaining_values import warn_of_other_entry
+from .declaring import PendingDeclaration
 
 if TYPE_CHECKING:
     from .documents import Edited, Outcome
@@ -79,17 +80,16 @@ def run(session: Session, options: Options) -> Result[Edited]:
                 session.output.error(error)
                 if not session.prompts.confirm("Edit again?"):
                     raise CanceledError("nothing was changed") from None
-    if outcome == "stored":
-        warn_if_unused(session, ref)
-    elif outcome == "deleted":
-        warn_if_value_remains(session, options.name, ref)
-    elif editor.exited_immediately:
+    if outcome == "deleted":
+        warn_of_other_entry(session, options.name, ref)
+    elif outcome == "unchanged" and editor.exited_immediately:
         session.output.warning(
             f"{os.path.basename(editor.program)} exited immediately, so anything that you type in it now is not saved; "
             f"add its option for waiting, such as --wait, to VISUAL or EDITOR"
         )
     past = {"stored": options.past_or_would("stored", "store"), "deleted": options.past_or_would("deleted", "delete")}
-    return Result(
+    pending = PendingDeclaration.plan(session, options.name, ref) if outcome == "stored" and before is None else None
+    result: Result[Edited] = Result(
         lambda: {
             "service": ref.service,
             "name": ref.name,
@@ -101,6 +101,9 @@ def run(session: Session, options: Options) -> Result[Edited]:
         if outcome in past
         else f"{label_secret(session, ref)} is unchanged.",
     )
+    if pending is not None:
+        result.notes = (*result.notes, *pending.apply(session))
+    return result
 
 
 def _store(session: Session, options: Options, ref: Ref, before: Secret | None, text: bytes) -> Outcome:
@@ -123,7 +126,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         session.run(operations.delete(ref))
         return "deleted"
     after = require_storable(after)
-    warn_if_invalid(session, ref, after)
+    warn_of_invalid_value(session, ref, after)
     current_value = session.run(operations.get(ref))
     if current_value is None and session.unlocker.keys:  # it was protected, and has been deleted
         operations = operations.protecting()

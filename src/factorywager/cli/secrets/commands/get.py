@@ -68,9 +68,9 @@ class EntryValue(NamedTuple):
 def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
     found = find_value(session, options.name, options.version)
     if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
-        from ..remaining_values import warn_if_hidden
+        from ..remaining_values import warn_of_hiding_line
 
-        warn_if_hidden(session, found.ref)
+        warn_of_hiding_line(session, found.ref)
     if options.lines == "all" or not (options.lines or options.uses_clipboard):
         return output_value(session, found, options)
     from ..first_line import has_several_lines, is_pass_entry, take_first_line

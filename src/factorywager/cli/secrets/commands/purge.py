@@ -16,12 +16,11 @@ from ....model.ref import describe_store, escape_text
 from ...options import ConfirmedOptions, argument
 from ...results import Result
 from ...session import Session
-from ..declaration_rules import warn_if_required
 from ..labels import label_secret
 from ..naming import resolve_for_changing
 from ..purging import PURGE_LIMITATIONS, purge
 from ..reference_warnings import warn_of_referring_files
-from ..remaining_values import warn_if_value_remains
+from ..remaining_values import warn_of_other_entry
 
 if TYPE_CHECKING:
     from .documents import Purged
@@ -33,7 +32,6 @@ class Options(ConfirmedOptions):
 
 def run(session: Session, options: Options) -> Result[Purged]:
     ref = resolve_for_changing(session, options.name)
-    warn_if_required(session, ref)
     warn_of_referring_files(session, ref, purging=True)
     label = label_secret(session, ref)
     if session.may_confirm(ref):
@@ -41,7 +39,7 @@ def run(session: Session, options: Options) -> Result[Purged]:
             ref, f"Permanently delete {escape_text(label)} and its history? `fw scan` will no longer find copies of it."
         )
     purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
-    warn_if_value_remains(session, options.name, ref)
+    warn_of_other_entry(session, options.name, ref)
     runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
     versions = format_count(purged.versions, "version")
     return Result(

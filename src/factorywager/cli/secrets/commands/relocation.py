@@ -35,7 +35,8 @@ from ..naming import (
     resolve_for_storing,
 )
 from ..reference_warnings import warn_of_referring_files
-from ..remaining_values import make_reported_entries, warn_if_unused
+from ..remaining_values import make_reported_entries, make_reported_variables
+from .declaring import PendingDeclaration
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -93,6 +94,8 @@ def relocate_secret(
         runs = _describe_affected_runs(session, old, new) if is_move else []
         protection_plan = _plan_target(session, new) if source_entry.is_protected else None
         _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
+        is_variable = (options.target or "").isupper() and new.operations is old.operations
+        pending = PendingDeclaration.plan(session, options.target or "", new.ref) if is_variable else None
         if options.dry_run:
             _dry_run(session, old, new, source_entry, is_move=is_move)
         else:
@@ -108,7 +111,7 @@ def relocate_secret(
         if new.operations is not old.operations:
             new.operations.close()
     session.get_cached(make_reported_entries).update((each.operations.name, each.ref) for each in (old, new))
-    _warn_of_stale_references(session, old, new, is_move=is_move)
+    declared = _update_manifest(session, pending, old, new, is_move=is_move)
     verb = ("renamed", "rename") if is_move else ("copied", "copy")
     without = f", without {' and '.join(lost)}" if lost else ""
     return Result(
@@ -118,7 +121,11 @@ def relocate_secret(
             "lost": lost,
             "dry_run": options.dry_run,
         },
-        note=[f"{options.past_or_would(*verb).capitalize()} {_describe_move(session, old, new)}{without}.", *runs],
+        note=[
+            f"{options.past_or_would(*verb).capitalize()} {_describe_move(session, old, new)}{without}.",
+            *declared,
+            *runs,
+        ],
     )
 
 
@@ -270,18 +277,29 @@ def _dry_run(
         session.run(old.operations.delete(old.ref))
 
 
-def _warn_of_stale_references(session: Session, old: EntryLocation, new: EntryLocation, *, is_move: bool) -> None:
-    """Name the places that the user has to change."""
-    if is_same_store := new.operations.name == old.operations.name:
-        warn_if_unused(session, new.ref)
+def _update_manifest(
+    session: Session, pending: PendingDeclaration | None, old: EntryLocation, new: EntryLocation, *, is_move: bool
+) -> list[str]:
+    """Declare the target if it is a new variable, and return the notes.  Warn of what still uses a moved entry."""
     if not is_move:
-        return
+        return [] if pending is None else pending.apply(session)
+    is_same_store = new.operations.name == old.operations.name
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
-    warn_of_referring_files(session, old.ref, instead=reference)
+    warn_of_referring_files(session, old.ref, instead=reference, includes_imported=False)
+    if pending is not None and pending.project is not None:
+        return pending.apply_in_place_of(session, old.ref)
+    _warn_of_stale_declarations(session, old, new, reference)
+    return [] if pending is None else pending.apply(session)
+
+
+def _warn_of_stale_declarations(session: Session, old: EntryLocation, new: EntryLocation, reference: str) -> None:
+    """Name the declarations that still read the old entry."""
+    is_same_store = new.operations.name == old.operations.name
     if (project := find_project(session, old.ref.service)) is None:
         return
     manifest = project.manifest
     for declaration in list_declarations(session, old.ref):
+        session.get_cached(make_reported_variables).add(declaration.variable)
         if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_same_store:
             continue
         services = manifest.services_of(declaration.variable)

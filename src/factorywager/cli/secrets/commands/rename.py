@@ -3,8 +3,10 @@
 TARGET is a name or a reference such as `fw://SERVICE/NAME`. You can omit it with `--to-service` or `--to-store`.
 
 The new secret is written and verified before the old one is deleted. If the command is interrupted, both may exist;
-run it again to finish. You get a warning if the manifest, or a file edited by `fw secret migrate`, still uses the old
-name.
+run it again to finish.
+
+In a project, a TARGET such as NEW_TOKEN renames the variable in factorywager.toml and `.env` too. Otherwise you get a
+warning if the manifest, or a file edited by `fw secret migrate`, still uses the old name.
 """
 
 from __future__ import annotations

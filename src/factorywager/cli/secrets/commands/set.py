@@ -9,8 +9,9 @@ the secret is a password followed by fields such as `login:` or by an `otpauth:/
 is replaced. Use `--lines` to choose.
 
 In a project, NAME can be a variable such as API_TOKEN, which `fw run` then passes to your app. A new variable is added
-to factorywager.toml; at a terminal you are asked first. Use `--service` to store the secret elsewhere, for example in
-the service shared by all projects (`com.factorywager.cli`).
+to factorywager.toml; at a terminal you are asked first. In `.env`, its empty, sample or missing line becomes a link to
+the stored value. If `fw run` would still pass another value, a warning says why. Use `--service` to store the secret
+elsewhere, for example in the service shared by all projects (`com.factorywager.cli`).
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from ...options import (
 from ...results import Result
 from ...session import Session
 from ...times import parse_future_time
-from ..naming import resolve_for_storing
+from ..naming import find_project, resolve_for_storing
 from .storing import read_value, store_value
 
 if TYPE_CHECKING:
@@ -70,16 +71,16 @@ class Options(ConfirmedOptions, InternalOptions, ClipboardOptions):
 
 def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = resolve_for_storing(session, options.name)
-    if not session.in_project:
+    if find_project(session, ref.service) is None:
         return _store_or_generate(session, options, ref, options.value)
-    from .declaring import PendingDeclaration, advise_sharing
+    from .declaring import PendingDeclaration
 
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else read_value(session, options.value, ref)
     pending = PendingDeclaration.plan(session, options.name, ref)
     result = _store_or_generate(session, options, ref, value)
     if pending is not None:
-        result.notes = (*result.notes, pending.apply(dry_run=options.dry_run), *advise_sharing(session, pending))
+        result.notes = (*result.notes, *pending.apply(session))
     return result
 
 

@@ -32,16 +32,12 @@ def store_value(
     value = given if isinstance(given, Secret) else read_value(session, given, ref)
     has_manifest = find_project(session, ref.service) is not None
     if has_manifest:
-        from ..declaration_rules import warn_if_invalid
+        from ..declaration_rules import warn_of_invalid_value
 
-        warn_if_invalid(session, ref, value)
+        warn_of_invalid_value(session, ref, value)
     session.confirm_replacing({ref: value})
     operations = session.operations.declared() if session.in_project or has_manifest else session.operations
     session.run(operations.set(ref, value, StoreOptions(expires=expires)))
-    if has_manifest:
-        from ..remaining_values import warn_if_unused
-
-        warn_if_unused(session, ref)
     return Result(
         lambda: {
             "service": ref.service,

@@ -1,0 +1,86 @@
+"""Point the lines of a project's dotenv files at its stored values, for `setup` and after every change."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Final
+
+from ...model.plurals import join_first
+from ...project.dotenv.hiding import find_hiding_line
+from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links
+
+if TYPE_CHECKING:
+    from ...project.dotenv.hiding import HidingLine
+    from ...project.resolver import Resolver
+    from ..session import Session
+
+_MAX_NAMES: Final = 8
+
+
+def link_variables(
+    session: Session,
+    resolver: Resolver,
+    stored: Mapping[str, str],
+    *,
+    named: Collection[str],
+    is_setup: bool = False,
+) -> bool:
+    """Give these variables the lines that `import` would have left, and return whether a file changed.
+
+    A missing line is always added. At a terminal, the user is asked about every other line that hides a value.
+
+    Args:
+        stored: the values, by variable.
+        named: the variables that the user has named. Their empty and sample lines are replaced without a question.
+        is_setup: whether it is `fw setup`, which also switches the named variables on, and replaces all samples in a
+            fresh copy of the example.
+    """
+    has_linked = False
+    for layout in resolver.dotenv.layouts:
+        values = {name: value for name, value in stored.items() if resolver.dotenv.layout_by_variable[name] is layout}
+        hiding = [line for name in values if (line := find_hiding_line(resolver, name)) is not None]
+        if not hiding and all(_has_link(resolver, name) for name in values):
+            continue
+        files = session.run(list_editable_files(layout, resolver.manifest, session.start_deadline()))
+        paths = {file.path for file in files}
+        replaces_samples = is_setup and all(map(is_fresh, files))
+        replaced = set()
+        for line in hiding:
+            if line.kind == "sample" and replaces_samples:
+                continue
+            is_wanted = line.variable in named and (line.kind == "sample" or (line.kind == "disabled" and is_setup))
+            if line.file.path in paths and (is_wanted or _confirm_replacing(session, line)):
+                replaced.add(line.variable)
+        for change, names in plan_links(
+            layout, resolver.manifest, files, values, replaced, replaces_samples=replaces_samples
+        ):
+            change.write()
+            session.output.note(
+                f"Updated {os.path.relpath(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
+            )
+            has_linked = True
+    if has_linked:
+        del resolver.dotenv
+    return has_linked
+
+
+def _has_link(resolver: Resolver, name: str) -> bool:
+    """Whether a file of the selected profile has a variable's comment or reference already."""
+    profiles = resolver.manifest.profiles
+    mode = None if len(profiles) == 1 else profiles[-1]
+    files = [file for file in resolver.dotenv.layout_by_variable[name].imported if file.mode == mode]
+    return any(name in file.lines and file.lines[name].refers_to_store for file in files)
+
+
+def _confirm_replacing(session: Session, line: HidingLine) -> bool:
+    """Ask whether to replace a line.  ``--yes`` is about the store, so it only suppresses the question."""
+    if line.kind == "unlinked" or not session.can_prompt_at_terminal or getattr(session.options, "yes", False):
+        return False
+    location = line.file.format_location(line.variable)
+    if line.kind == "typed":
+        return session.prompts.confirm(
+            f"{location} has its own value for {line.variable}. Discard that value, and use the stored one?"
+        )
+    state = "is commented out" if line.kind == "disabled" else "is empty or a sample"
+    return session.prompts.confirm(f"{line.variable} {state} in {location}. Use the stored value?")

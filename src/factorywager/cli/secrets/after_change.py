@@ -1,0 +1,134 @@
+"""The step that ends every command that has changed a project's values.
+
+It updates the dotenv lines, and then asks the resolver what `run` delivers. If that is not the new value, it names the
+variable and the next step. `Session.finish_changes` calls it with every entry that was written or deleted, so a new
+command gets it without asking.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING, Final
+
+from ...errors import FactoryWagerError
+from ...model.plurals import join_first
+from ...model.settings import Settings
+from ...project.manifest.compiled import DEFAULT_PROFILE
+from ..project import current
+from . import naming
+
+if TYPE_CHECKING:
+    from ...model import Ref
+    from ...project.project import Project
+    from ..session import Session
+
+# These check their own results, or move values without changing them.
+_EXEMPT_COMMANDS: Final = ("import", "migrate", "setup", "run", "vault init")
+_MAX_NAMES: Final = 8
+
+
+def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Make the changes reach `fw run`, or say why they do not.  It raises nothing: the changes are made.
+
+    Args:
+        changes: see `ChangeLog.entries`.
+    """
+    if session.command in _EXEMPT_COMMANDS:
+        return
+    in_projects = {
+        key: is_deleted for key, is_deleted in changes.items() if naming.find_project(session, key[1].service)
+    }
+    try:
+        _check_store(session, in_projects)
+        if session.store_override is not None and any(store != session.store for store, _ in in_projects):
+            _check_default_store(session, in_projects)
+    except FactoryWagerError as error:
+        names = join_first(
+            sorted({naming.find_variable(session, ref) or ref.name for _, ref in in_projects}), _MAX_NAMES
+        )
+        session.output.warning(f"could not check what `fw run` passes for {names}: {error.message}; run `fw check`")
+
+
+def _check_default_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """For a command that reads another store and writes to the user's own, as ``copy --to-store`` can."""
+    name = Settings.current().store
+    with closing(session.open_store(name)) as operations:
+        try:
+            session.run(operations.serving(operations.terms()))  # which gives the store its name
+        except FactoryWagerError:  # a CI job has no store of its own
+            return
+        _check_store(session.switch_store(name, operations), changes)
+
+
+def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """Check the changes in the session's store, one folder and profile at a time."""
+    by_service: dict[str, dict[Ref, bool]] = {}
+    for (store, ref), is_deleted in changes.items():
+        if store == session.store:
+            by_service.setdefault(ref.service, {})[ref] = is_deleted
+    for service, entries in by_service.items():
+        project = _reload_project(session, service)
+        deleted = [ref for ref, is_deleted in entries.items() if is_deleted]
+        written = [ref for ref, is_deleted in entries.items() if not is_deleted]
+        if written and not session.dry_run:
+            from .written_values import check_written
+
+            variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
+            check_written(session, project, variables, is_named=_has_named_secrets(session))
+            _warn_of_apps(session, written)
+        if deleted:
+            from .deleted_values import check_deleted, unlink_undeclared
+
+            check_deleted(session, project, _map_variables(project, deleted))
+            unlink_undeclared(session, project, deleted)
+
+
+def _reload_project(session: Session, service: str) -> Project:
+    """The project of a service as it is now; the command may have changed its manifest."""
+    project = naming.find_project(session, service)
+    assert project is not None  # see `check_changes`
+    profiles = [profile for profile in project.manifest.profiles if profile != DEFAULT_PROFILE]
+    return current.load_project(session, profiles, project.directory)
+
+
+def _map_variables(project: Project, refs: Collection[Ref]) -> dict[str, Ref]:
+    """The variables that `run` looks for in these entries."""
+    manifest, changed = project.manifest, frozenset(refs)
+    return {
+        name: ref
+        for name, declaration in manifest.declarations.items()
+        if declaration.foreign_entry is None
+        for ref in manifest.list_refs(declaration, "store")
+        if ref in changed
+    }
+
+
+def _map_unread_variables(session: Session, project: Project, refs: Sequence[Ref]) -> dict[str, Ref]:
+    """The variable that the user has named, if its declaration reads another place than the entry of that name."""
+    if len(refs) != 1 or _map_variables(project, refs):
+        return {}
+    declaration = naming.find_named_declaration(session, refs[0].name)
+    if declaration is None or declaration.variable not in project.manifest.declarations:
+        return {}
+    return {declaration.variable: refs[0]}
+
+
+def _has_named_secrets(session: Session) -> bool:
+    """Whether the user named what changed, unlike in a plain `team pull`, a sync or the restore of a backup."""
+    if session.command.startswith("sync") or session.command in ("store sync", "vault restore"):
+        return False
+    options = session.options
+    return bool(getattr(options, "name", None) or getattr(options, "names", None))
+
+
+def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
+    """In a monorepo, name the apps that do not take a variable from the root."""
+    manifest = naming.find_manifest(session)
+    if manifest is None or not manifest.members:
+        return
+    for variable in filter(None, (naming.find_variable(session, ref) for ref in refs)):
+        apps = [os.path.relpath(app.directory) for app in naming.list_apps_declaring(session, variable)]
+        if apps:
+            session.output.warning(f"{variable} keeps its own value in {', '.join(apps)}; to change it, run this there")

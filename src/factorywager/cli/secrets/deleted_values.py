@@ -1,0 +1,117 @@
+"""The part of `after_change` for deleted values: say what `run` does without them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import ConflictError
+from ...model.ref import variable_to_entry_name
+from ...project.inventory import take_inventory
+from ..project import current
+from ..project.declaration_removal import plan_removal, remove_links
+from . import naming
+from .remaining_values import (
+    advise_removal,
+    has_any_value,
+    is_place_of,
+    make_reported_entries,
+    make_reported_variables,
+)
+
+if TYPE_CHECKING:
+    from ...model import Ref
+    from ...project.inventory import ValueLocation
+    from ...project.project import Project
+    from ...project.resolver import Resolver
+    from ..session import Session
+
+# The kinds of places that are listed only if they have a value.
+_KINDS_WITH_VALUES: Final = ("store", "dotenv", "file", "env")
+
+
+def check_deleted(session: Session, project: Project, variables: Mapping[str, Ref]) -> None:
+    """Warn of each variable that still has a value elsewhere, or without which `run` fails.
+
+    An optional variable that has no value left loses its line.
+
+    Args:
+        variables: the entries that were deleted.
+    """
+    reported = session.get_cached(make_reported_variables)
+    names = [name for name in variables if name not in reported]
+    if not names:
+        return
+    is_undeclared = getattr(session.options, "undeclare", False)  # then no profile gets its value any more
+    with (
+        closing(current.create_resolver(session, project)) as resolver,
+        closing(session.run(take_inventory(resolver, names, everywhere=is_undeclared))) as inventory,
+    ):
+        for name in names:
+            ref = variables[name]
+            # A dry run still finds the entry.
+            places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
+            places = [place for place in places if place.resolver.project.directory == project.directory]
+            _warn_of_remaining_value(session, name, places)
+            has_value = any(place.is_selected and place.kind != "env" and place.error is None for place in places)
+            if not (has_value or is_undeclared):
+                _handle_missing_value(session, resolver, name, ref)
+
+
+def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
+    """Remove the lines that stood for these entries, if the manifest no longer declares their variables."""
+    manifest = project.manifest
+    if not manifest.dotenvs or len(manifest.profiles) > 1:
+        return
+    deleted = {variable_to_entry_name(ref.name) for ref in refs if ref.service == manifest.service}
+    with closing(current.create_resolver(session, project)) as resolver:
+        layout = resolver.dotenv.layouts[-1]
+        names = [line.name for line in resolver.dotenv.list_undeclared(layout)]
+    for name in names:
+        if variable_to_entry_name(name) in deleted:
+            for note in remove_links(session, layout, name):
+                session.output.note(note)
+
+
+def _warn_of_remaining_value(session: Session, name: str, places: Sequence[ValueLocation]) -> None:
+    place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
+    if place is None:
+        return
+    if place.error is not None:
+        session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
+    elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
+        where, advice = advise_removal(session, place)
+        session.output.warning(f"{name} still has a value at {where}; {advice}")
+
+
+def _handle_missing_value(session: Session, resolver: Resolver, name: str, ref: Ref) -> None:
+    manifest = resolver.manifest
+    if not manifest.requires(manifest.declarations[name]):
+        layout = resolver.dotenv.layout_by_variable.get(name)
+        if layout is not None and len(manifest.profiles) == 1:  # a reference would give the app an empty value
+            for note in remove_links(session, layout, name):
+                session.output.note(note)
+        return
+    is_here = naming.find_declared_variable(session, ref) == name
+    if is_here and _offer_undeclaring(session, name):
+        return
+    advice = f"run `fw delete {name}{session.profile_option} --undeclare`" if is_here else "remove its declaration"
+    session.output.warning(f"the manifest still requires {name}; if you no longer need it, {advice}")
+
+
+def _offer_undeclaring(session: Session, name: str) -> bool:
+    """At a terminal, offer to remove a variable that has no value anywhere, and return whether it was removed."""
+    may_ask = session.command == "delete" and session.can_prompt_at_terminal and not session.dry_run
+    if not may_ask or getattr(session.options, "yes", False) or has_any_value(session, name):
+        return False
+    with suppress(ConflictError):  # the warning's command explains it
+        removal = plan_removal(session, name, hint="")
+        if session.prompts.confirm(
+            f"`fw run` requires {name}. Also remove it from {os.path.relpath(removal.change.path)}?"
+        ):
+            for note in removal.apply(session):
+                session.output.note(note)
+            return True
+    return False

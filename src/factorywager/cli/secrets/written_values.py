@@ -1,0 +1,162 @@
+"""The part of `after_change` for new values: link their lines, and check that `run` delivers them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing
+from typing import TYPE_CHECKING, Final
+
+from ...errors import FactoryWagerError
+from ...project.inventory import take_inventory
+from ...project.outcome import ValueStatus, wipe_outcomes
+from ...project.resolver import Resolver
+from ..project import current
+from .remaining_values import advise_removal, is_place_of, make_reported_variables
+
+if TYPE_CHECKING:
+    from ...model import Ref
+    from ...project.inventory import Inventory, ValueLocation
+    from ...project.outcome import ValueOutcome
+    from ...project.project import Project
+    from ..session import Session
+
+_REASON: Final = "checked after a change"
+_SIDE_EFFECT_KINDS: Final = ("command", "prompt", "lease")  # places that only `run` may ask
+_DEVELOPMENT: Final = "development"
+
+
+def check_written(session: Session, project: Project, variables: Mapping[str, Ref], *, is_named: bool) -> None:
+    """Link these variables' lines, and warn of each one for which `run` does not deliver the new value.
+
+    Args:
+        variables: the entries that were written.
+        is_named: whether the user named them.
+    """
+    if not variables:
+        return
+    # The sources after the store cannot win, and may be slow to answer.
+    manifest = project.manifest.truncate_chains(variables, ("store", session.store))
+    operations = session.operations.declared().unprompted().internally(_REASON)
+    operations.interactive = False
+    with (
+        closing(current.create_resolver(session, project._replace(manifest=manifest))) as usual,
+        closing(usual.with_operations(Resolver, operations)) as resolver,
+    ):
+        inventory = _take_inventory(session, resolver, variables)
+        readable = [name for name in variables if _is_readable(inventory.list_places(name), variables[name], session)]
+        outcomes = session.run(resolver.resolve_all(readable, unlock=False))
+        try:
+            if manifest.dotenvs and _link_lines(session, resolver, variables, outcomes, is_named=is_named):
+                inventory = _take_inventory(session, resolver, variables)
+            problems = {
+                name: _find_problem(session, resolver, inventory.list_places(name), name, ref, outcomes.get(name))
+                for name, ref in variables.items()
+            }
+            for problem in filter(None, problems.values()):
+                session.output.warning(problem)
+            if manifest.dotenvs:
+                _try_delivery(session, resolver, {name: outcomes[name] for name in readable if not problems[name]})
+        finally:
+            wipe_outcomes(outcomes)
+
+
+def _take_inventory(session: Session, resolver: Resolver, names: Collection[str]) -> Inventory:
+    return session.run(take_inventory(resolver, names, everywhere=False))
+
+
+def _is_readable(places: Sequence[ValueLocation], ref: Ref, session: Session) -> bool:
+    """Whether the resolver reads this entry, and starts no program before it gets there."""
+    has_side_effect = any(place.kind in _SIDE_EFFECT_KINDS for place in places)
+    return not has_side_effect and any(is_place_of(session, place, ref) for place in places)
+
+
+def _link_lines(
+    session: Session,
+    resolver: Resolver,
+    variables: Mapping[str, Ref],
+    outcomes: Mapping[str, ValueOutcome],
+    *,
+    is_named: bool,
+) -> bool:
+    """Update the dotenv files, and return whether any changed."""
+    from ..project.linking import link_variables
+
+    # Only its special characters matter, so a protected value need not be unlocked.
+    stored = {
+        name: "" if outcome.value is None else outcome.value.reveal()
+        for name, outcome in outcomes.items()
+        if _has_own_file(resolver, name, variables[name])
+    }
+    try:
+        return link_variables(session, resolver, stored, named=stored if is_named else ())
+    except FactoryWagerError as error:  # the check that follows names the variables that this matters for
+        session.output.warning("; ".join(filter(None, (error.message, error.hint))))
+        return False
+
+
+def _has_own_file(resolver: Resolver, name: str, ref: Ref) -> bool:
+    """Whether the entry's profile has a dotenv file in which the variable may get a line.
+
+    A checkout that was not set up stays as it is: one link would make all its other samples count as the user's values.
+    """
+    manifest = resolver.manifest
+    layout = resolver.dotenv.layout_by_variable.get(name)
+    if layout is None or not layout.is_set_up or manifest.select_service(ref.service) != ref.service:
+        return False
+    mode = None if len(manifest.profiles) == 1 else manifest.profiles[-1]
+    is_passed = manifest.declarations[name].allows_delivery("broker")
+    return is_passed and any(file.mode == mode for file in layout.imported)
+
+
+def _find_problem(
+    session: Session,
+    resolver: Resolver,
+    places: Sequence[ValueLocation],
+    name: str,
+    ref: Ref,
+    outcome: ValueOutcome | None,
+) -> str | None:
+    """Why `run` does not deliver the entry's value, with the next step; ``None`` if it does."""
+    if resolver.manifest.dotenvs and any(place.ref is not None for place in places):
+        from ...project.dotenv.hiding import find_hiding_line
+
+        if (hiding := find_hiding_line(resolver, name)) is not None:
+            return hiding.warning
+    used = next((place for place in places if place.is_used), None)
+    if used is None:
+        return f"`fw run` does not read {ref} here; run `fw project explain {name}` to see where it looks"
+    if used.error is None and not is_place_of(session, used, ref):
+        where, advice = advise_removal(session, used)
+        return f"`fw run` still takes {name} from {where}; {advice}"
+    is_invalid = outcome is not None and outcome.status is ValueStatus.INVALID
+    if outcome is not None and is_invalid and name not in session.get_cached(make_reported_variables):
+        return f"{outcome.problem}; `fw run` will fail until you fix the value or its rule in the manifest"
+    return _find_development_file(resolver, name)
+
+
+def _find_development_file(resolver: Resolver, name: str) -> str | None:
+    """Warn of ``.env.development``, which development servers load over ``.env`` without any profile."""
+    layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
+    if layout is None or not layout.loaders or len(resolver.manifest.profiles) > 1:
+        return None
+    for file in layout.find_other_files(name, layout.find_primary_file(name)):
+        if file.mode == _DEVELOPMENT and os.path.dirname(file.path) == layout.table.directory:
+            is_stored = file.lines[name].refers_to_store
+            fix = f"run `fw set {name} --profile {_DEVELOPMENT}`" if is_stored else "change or remove that line"
+            return f"commands that load {os.path.relpath(file.path)} still take {name} from there; {fix}"
+    return None
+
+
+def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
+    """Pass on what `run` would say about these variables, such as a character that the loader would alter."""
+    from ...project.dotenv.dry_run import try_delivery
+
+    warnings: list[str] = []
+    error = session.run(try_delivery(resolver, outcomes, warnings))
+    if error is not None:
+        session.output.warning(f"`fw run` will fail, because {error.message}; {error.hint}")
+    for warning in warnings:
+        if not outcomes.keys().isdisjoint(re.findall(r"\w+", warning)):
+            session.output.warning(warning)

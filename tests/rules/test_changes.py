@@ -1,0 +1,378 @@
+"""A command that changes a value ends with the app having it, or with a warning that names the variable.
+
+The app is the real python-dotenv. `dotenv_values` stands for the loaders that read only the file.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.terminal import Terminal
+
+from .situations import make_value, write_project
+from .user import User
+
+pytestmark = pytest.mark.long
+
+OLD, NEW, OTHER = make_value("old"), make_value("new"), make_value("other")
+APPS = {
+    "load_dotenv": "import dotenv, json, os\ndotenv.load_dotenv()\nprint(json.dumps(dict(os.environ)))\n",
+    "dotenv_values": "import json\nfrom dotenv import dotenv_values\nprint(json.dumps(dotenv_values('.env')))\n",
+}
+EXAMPLE = "API_TOKEN=\nMAIL_PASSWORD=\nOPENAI_API_KEY=your-key-here\nPORT=8000\n"
+each_loader = pytest.mark.parametrize("loader", APPS)
+
+
+@pytest.fixture
+def ann(tmp_path):
+    return User(tmp_path / "ann")
+
+
+def import_shop(user, loader="load_dotenv", **files):
+    texts = {
+        ".gitignore": ".env\n.env.*\n!.env.example\n",
+        "requirements.txt": "python-dotenv\n",
+        "app.py": APPS[loader],
+        ".env.example": EXAMPLE,
+        ".env": EXAMPLE.replace("API_TOKEN=\n", f"API_TOKEN={OLD}\n").replace("8000", "3000"),
+    } | {f".env.{mode}": text for mode, text in files.items()}
+    write_project(user, user.home / "shop", texts)
+    user.do(["import", ".env", *(f".env.{mode}" for mode in files)])
+    user.shell("git add -A; git commit -qm Import")
+    return user.directory / ".env"
+
+
+def share_with_bob(ann):
+    """Return a teammate who has cloned the project and set it up."""
+    bob = User(ann.home.parent / "bob")
+    (ann.home / "bob.pub").write_text(bob.do("team key"))
+    for line in ("team init ann", "allow", "team push --yes", f"team add bob {ann.home}/bob.pub"):
+        ann.do(line)
+    ann.shell("git add -A; git commit -qm Share")
+    bob.shell(f"git clone -q {ann.directory} shop")
+    bob.directory = bob.home / "shop"
+    return bob
+
+
+def share_value(ann, bob, name):
+    ann.do(f"set {name}", NEW)
+    ann.do(f"team push {name}")
+    ann.shell("git commit -qam Change")
+    bob.shell("git pull -q")
+
+
+def start_app(user, *options):
+    """Return the app's variables, and the warnings of `run`."""
+    done = user.fw(["run", *options, "--", sys.executable, "app.py"])
+    assert done.status == 0, done.err
+    return json.loads(done.out), done.err
+
+
+def change(user, line, stdin=NEW, **env):
+    """Run a command that must succeed, and return its warnings."""
+    done = user.fw(line, stdin, **env)
+    assert done.status == 0, done.err
+    assert not any(value in done.err for value in (OLD, NEW, OTHER))
+    return [row for row in done.err.splitlines() if row.startswith("warning:")]
+
+
+def follow_advice(user, warning):
+    (command,) = re.findall(r"run `fw ([^`]+)`", warning)
+    user.do(command)
+
+
+def replace_line(file, name, new):
+    text, count = re.subn(rf"(?m)^(# )?{name}=.*$", new, file.read_text())
+    assert count == 1
+    file.write_text(text)
+
+
+def answer_at_terminal(user, line, question, answer):
+    argv = [str(Path(sys.executable).with_name("fw")), *line.split()]
+    terminal = Terminal(argv, env=user.env, directory=user.directory)
+    terminal.expect(question)
+    terminal.type(f"{answer}\n")
+    assert terminal.end() == 0, terminal.screen
+
+
+@pytest.mark.smoke
+def test_set_fills_a_blank_line_on_each_default_store(user):
+    file = import_shop(user)
+    assert change(user, "set MAIL_PASSWORD") == []
+    values, warnings = start_app(user)
+    assert (values["MAIL_PASSWORD"], warnings) == (NEW, "")
+    assert NEW not in file.read_text()
+
+
+@each_loader
+@pytest.mark.parametrize("name", ["MAIL_PASSWORD", "OPENAI_API_KEY", "NEW_TOKEN"])
+def test_a_blank_sample_or_missing_line_becomes_a_link(ann, loader, name):
+    import_shop(ann, loader)
+    assert change(ann, f"set {name}") == []
+    values, warnings = start_app(ann)
+    assert (values[name], values["PORT"], values["API_TOKEN"], warnings) == (NEW, "3000", OLD, "")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "set mail-password",
+        "set MAIL_PASSWORD --service local.shop",
+        "set fw://local.shop/mail-password",
+        "set MAIL_PASSWORD --generate",
+        "secret copy API_TOKEN MAIL_PASSWORD",
+        "secret move API_TOKEN MAIL_PASSWORD",
+        "secret edit MAIL_PASSWORD --allow-disk",
+    ],
+)
+def test_every_form_of_storing_reaches_the_app(ann, line):
+    import_shop(ann, "dotenv_values")
+    editor = ann.home / "editor"
+    editor.write_text(f'#!/bin/sh\nprintf {NEW} > "$1"\n')
+    editor.chmod(0o755)
+    assert change(ann, line, EDITOR=str(editor)) == []
+    stored = ann.do("get -n fw://local.shop/mail-password")
+    assert stored
+    assert start_app(ann)[0]["MAIL_PASSWORD"] == stored
+
+
+@pytest.mark.parametrize("line", ["rotate API_TOKEN --driver generated", "secret restore API_TOKEN"])
+def test_rotating_or_restoring_links_a_blank_line(ann, line):
+    file = import_shop(ann)
+    ann.do("set API_TOKEN", OTHER)
+    replace_line(file, "API_TOKEN", "API_TOKEN=")
+    assert change(ann, line) == []
+    assert start_app(ann)[0]["API_TOKEN"] == ann.do("get -n API_TOKEN") != OTHER
+
+
+def test_a_protected_value_is_linked_without_a_prompt(ann):
+    file = import_shop(ann, "dotenv_values")
+    ann.prepare_protection()
+    ann.do("protect API_TOKEN")
+    replace_line(file, "API_TOKEN", "API_TOKEN=")
+    assert change(ann, "set API_TOKEN", FACTORYWAGER_INTERACTIVE="0") == []
+    assert start_app(ann)[0]["API_TOKEN"] == NEW
+
+
+@pytest.mark.parametrize("options", ["", "--yes"])
+@pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
+def test_a_script_never_replaces_a_typed_value_or_switches_a_line_on(ann, line, options):
+    file = import_shop(ann)
+    replace_line(file, "API_TOKEN", line)
+    before = file.read_bytes()
+    (warning,) = change(ann, f"set API_TOKEN {options}")
+    assert re.search(r"API_TOKEN is (set|commented out) in \.env:3", warning)
+    assert file.read_bytes() == before
+
+
+@pytest.mark.parametrize("answer", ["y", ""])
+@pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
+def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
+    file = import_shop(ann)
+    ann.do("set API_TOKEN", NEW)
+    replace_line(file, "API_TOKEN", line)
+    answer_at_terminal(ann, "secret restore API_TOKEN", "[y/N]", answer)
+    assert (line in file.read_text()) == (answer == "")
+    assert (start_app(ann)[0].get("API_TOKEN") == OLD) == (answer == "y")
+
+
+def test_setup_offers_to_replace_a_teammates_old_value(ann):
+    import_shop(ann)
+    bob = share_with_bob(ann)
+    (bob.directory / ".env").write_text(f"API_TOKEN={OTHER}\n")
+    answer_at_terminal(bob, "setup", "has its own value for API_TOKEN", "y")
+    assert start_app(bob)[0]["API_TOKEN"] == OLD
+
+
+def test_a_setting_is_named_and_not_declared(ann):
+    import_shop(ann)
+    (warning,) = change(ann, "set PORT", "4000")
+    assert "PORT is a setting in .env:6" in warning
+    assert ann.shell("git status --porcelain") == ""
+    values, warnings = start_app(ann)
+    assert (values["PORT"], warnings) == ("3000", "")
+
+
+def test_a_dry_run_changes_no_file(ann):
+    file = import_shop(ann)
+    before = file.read_bytes()
+    for line in ("set MAIL_PASSWORD", "secret move API_TOKEN NEW_TOKEN", "delete API_TOKEN --undeclare"):
+        change(ann, f"{line} --dry-run")
+    assert (file.read_bytes(), ann.shell("git status --porcelain")) == (before, "")
+
+
+def test_a_new_secret_stays_on_a_branch_that_does_not_declare_it(ann):
+    import_shop(ann)
+    ann.shell("git checkout -qb topic")
+    ann.do("set MAIL_TOKEN", NEW)
+    ann.shell("git commit -qam Mail; git checkout -q -")
+    assert start_app(ann)[0]["MAIL_TOKEN"] == NEW
+
+
+@each_loader
+def test_undeclaring_removes_the_line(ann, loader):
+    import_shop(ann, loader)
+    assert change(ann, "delete API_TOKEN --undeclare") == []
+    values, warnings = start_app(ann)
+    assert ("API_TOKEN" in values, values["PORT"]) == (False, "3000")
+    assert "API_TOKEN" not in warnings
+
+
+def test_undeclaring_names_the_value_of_another_profile(ann):
+    import_shop(ann, production=f"API_TOKEN={OTHER}\n")
+    (warning,) = change(ann, "delete API_TOKEN --undeclare")
+    assert "API_TOKEN still has a value at local.shop/production/api-token" in warning
+
+
+def test_deleting_an_optional_secret_unsets_it(ann):
+    import_shop(ann, "dotenv_values")
+    ann.do("project add MAIL_TOKEN --optional")
+    ann.do("set MAIL_TOKEN", NEW)
+    ann.do("delete MAIL_TOKEN")
+    assert "MAIL_TOKEN" not in start_app(ann)[0]
+
+
+@each_loader
+def test_moving_renames_the_variable_with_its_rules(ann, loader):
+    import_shop(ann, loader)
+    ann.do("project add MAIL_TOKEN --about Mailgun")
+    ann.do("set MAIL_TOKEN", NEW)
+    assert change(ann, "secret move MAIL_TOKEN SMTP_TOKEN") == []
+    values, warnings = start_app(ann)
+    assert ("MAIL_TOKEN" in values, values["SMTP_TOKEN"], warnings) == (False, NEW, "")
+    assert "Mailgun" in ann.do("project explain SMTP_TOKEN")
+
+
+@pytest.mark.parametrize("name", ["MAIL_PASSWORD", "NEW_TOKEN", "API_TOKEN"])
+@pytest.mark.parametrize("has_file", [True, False])
+def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
+    file = import_shop(ann, **({"production": f"OTHER_TOKEN={OTHER}\n"} if has_file else {}))
+    if not has_file:
+        with open(ann.directory / "factorywager.toml", "a") as manifest:
+            manifest.write('\n[profiles.production]\ninherits = ["default"]\n')
+    before = file.read_bytes(), start_app(ann)
+    assert change(ann, f"set {name} --profile production") == []
+    assert start_app(ann, "--profile", "production")[0][name] == NEW
+    assert (file.read_bytes(), start_app(ann)[0].get(name)) == (before[0], before[1][0].get(name))
+    assert ann.fw("check").status == 0
+
+
+def test_a_variable_of_the_shell_is_named(ann):
+    import_shop(ann)
+    (warning,) = change(ann, "set API_TOKEN", API_TOKEN=OTHER)
+    assert "`fw run` still takes API_TOKEN from env" in warning
+
+
+def test_a_development_file_that_wins_is_named(ann):
+    import_shop(ann)
+    (ann.directory / ".env.development").write_text(f"API_TOKEN={OTHER}\n")
+    (ann.directory / "dev.py").write_text("import dotenv\ndotenv.load_dotenv('.env.development')\n")
+    assert any(".env.development" in warning and "API_TOKEN" in warning for warning in change(ann, "set API_TOKEN"))
+
+
+def test_a_value_that_the_loader_would_alter_is_named(ann):
+    texts = {"package.json": '{"dependencies":{"next":"15"}}', ".env.local": f"API_TOKEN={OLD}\n"}
+    write_project(ann, ann.home / "shop", texts)
+    ann.do("import")
+    (warning,) = change(ann, "set API_TOKEN", "pa$&word")
+    assert "`fw run` will fail" in warning
+    assert ann.fw("run -- true").status == 12
+
+
+def test_a_file_that_cannot_be_updated_is_named(ann):
+    file = import_shop(ann)
+    file.write_text(file.read_text(), "utf-16")
+    assert any("MAIL_PASSWORD is empty in .env" in warning for warning in change(ann, "set MAIL_PASSWORD"))
+
+
+def test_a_manifest_that_lists_its_dotenv_variables_gains_the_new_one(ann):
+    import_shop(ann, "dotenv_values")
+    manifest = ann.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("[dotenv]\n", '[dotenv]\nvariables = ["API_TOKEN"]\n'))
+    assert change(ann, "set MAIL_PASSWORD") == []
+    assert start_app(ann)[0]["MAIL_PASSWORD"] == NEW
+
+
+@pytest.mark.parametrize(("loader", "name"), [("load_dotenv", "MAIL_PASSWORD"), ("dotenv_values", "NEW_TOKEN")])
+def test_run_says_once_that_a_shared_value_needs_its_line(ann, loader, name):
+    import_shop(ann, loader)
+    bob = share_with_bob(ann)
+    bob.do("setup")
+    share_value(ann, bob, name)
+    assert name in bob.fw("check").err
+    (warning,) = start_app(bob)[1].splitlines()
+    assert name in warning
+    assert start_app(bob)[1] == ""
+    follow_advice(bob, warning)
+    assert start_app(bob)[0][name] == NEW
+
+
+def test_pulling_by_name_links_a_blank_line(ann):
+    import_shop(ann)
+    bob = share_with_bob(ann)
+    bob.do("setup")
+    share_value(ann, bob, "MAIL_PASSWORD")
+    assert change(bob, "team pull MAIL_PASSWORD") == []
+    assert start_app(bob)[0]["MAIL_PASSWORD"] == NEW
+
+
+@pytest.mark.parametrize("line", ["team pull --yes", "store sync --yes"])
+def test_pulling_everything_adds_missing_lines_and_names_blank_ones(ann, line):
+    import_shop(ann, "dotenv_values")
+    bob = share_with_bob(ann)
+    bob.do("setup")
+    share_value(ann, bob, "MAIL_PASSWORD")
+    share_value(ann, bob, "NEW_TOKEN")
+    bob.do("allow")
+    (warning,) = change(bob, line)
+    assert "MAIL_PASSWORD is empty in .env" in warning
+    values, _ = start_app(bob)
+    assert (values["NEW_TOKEN"], values["MAIL_PASSWORD"]) == (NEW, "")
+
+
+def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
+    import_shop(ann, "dotenv_values")
+    bob = share_with_bob(ann)
+    bob.do("setup")
+    bob.do("team pull API_TOKEN")
+    ann.do("delete API_TOKEN --undeclare")
+    ann.do("team push API_TOKEN --prune")
+    ann.shell("git commit -qam Remove")
+    bob.shell("git pull -q")
+    assert change(bob, "team pull API_TOKEN --prune") == []
+    assert "API_TOKEN" not in start_app(bob)[0]
+
+
+def test_restoring_a_backup_adds_the_missing_line(ann):
+    file = import_shop(ann, "dotenv_values")
+    backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
+    sheet.write_text(ann.do(f"store backup {backup} --sheet"))
+    ann.do("delete API_TOKEN")
+    replace_line(file, "API_TOKEN", "")
+    change(ann, f"store restore {backup} --key {sheet}")
+    assert start_app(ann)[0]["API_TOKEN"] == OLD
+
+
+def test_a_job_that_copies_the_example_is_told_to_run_setup(ann):
+    import_shop(ann, "dotenv_values")
+    job = share_with_bob(ann)
+    shutil.copy(job.directory / ".env.example", job.directory / ".env")
+    assert "API_TOKEN" in job.fw("check").err
+    (warning,) = start_app(job)[1].splitlines()
+    follow_advice(job, warning)
+    assert start_app(job)[0]["API_TOKEN"] == OLD
+
+
+def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
+    import_shop(ann)
+    job = share_with_bob(ann)
+    shutil.copy(job.directory / ".env.example", job.directory / ".env")
+    change(job, "set MAIL_PASSWORD")
+    values, _ = start_app(job)
+    assert (values["API_TOKEN"], values["MAIL_PASSWORD"]) == (OLD, NEW)
