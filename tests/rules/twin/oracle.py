@@ -11,8 +11,10 @@ from .checkout import mentions
 
 NOT_STARTED = "(the app did not start)"
 
-# Commands that messages mention, and that repair nothing: they start the app, leave for good, or show something.
-_NO_REPAIR = ("run", "import --undo", "get", "list", "project explain", "help")
+# These repair nothing: they start the app, leave for good, change other people's values, or show something.
+_NO_REPAIR = ("run", "import --undo", "team push", "get", "list", "project explain", "help")
+
+_ADVICE = re.compile(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`")
 
 
 class Difference(NamedTuple):
@@ -124,8 +126,13 @@ def _follows_part(name, expected, seen):
 
 
 def _list_advised_commands(messages, difference):
-    """The commands that the messages advise, without those that would ask for a value that nobody has."""
-    lines = re.findall(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`", " ".join(messages))
+    """The commands that the messages advise, without those that would ask for a value that nobody has.
+
+    If one message advises something else, such as an edit, the others may be about another matter, so none is followed.
+    """
+    if not all(map(_ADVICE.search, messages)):
+        return []
+    lines = _ADVICE.findall(re.sub(r"\bNAME\b", difference.name, " ".join(messages)))
     commands = [shlex.split(line) for line in dict.fromkeys(lines) if not line.startswith(_NO_REPAIR)]
     if difference.expected:
         return commands
