@@ -253,7 +253,7 @@ def test_a_monorepo_killed_at_many_lines_is_undone_completely(command: CommandLi
 
 
 @pytest.mark.long
-def test_leaving_killed_at_many_lines_writes_the_present_when_it_is_repeated(command: CommandLine) -> None:
+def test_leaving_killed_at_many_lines_can_be_repeated(command: CommandLine) -> None:
     step = stride(200)
     for number in count(random.randint(1, step), step):
         root = command.directory / f"shop{number}"

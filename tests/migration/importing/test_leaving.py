@@ -131,5 +131,5 @@ def test_an_invalid_manifest_does_not_bring_old_values_back(user):
         user.do(f"set {name}", OTHER)
     write(user, {"factorywager.toml": "[[["})  # so nothing tells which values `run` delivers
     done = user.fw("import --undo --all")
-    assert (done.status, "factorywager.toml cannot be loaded" in done.err) == (0, True)
+    assert (done.status, b"factorywager.toml cannot be loaded" in done.out) == (20, True)
     assert read(user, ".env") == f"API_TOKEN={OTHER}\nDB_PASSWORD={OTHER}\nPORT=3000\n"

@@ -163,12 +163,12 @@ def test_a_key_that_was_imported_twice_leaves_the_store(user):
     assert (_load(user)["API_TOKEN"], _list_stored(user)) == (OTHER, [])
 
 
-@pytest.mark.parametrize("line", ["kept", "deleted", "switched off"])
+@pytest.mark.parametrize("line", ["kept", "deleted", "switched off", "undeclared"])
 def test_a_deleted_secret_does_not_come_back(user, line):
     text = read(user, ".env")
-    user.do("delete API_TOKEN --yes")
+    user.do("delete API_TOKEN --yes" + " --undeclare" * (line == "undeclared"))
     write(user, {".env": text})
-    if line != "kept":
+    if line in ("deleted", "switched off"):
         _edit(user, "API_TOKEN", "" if line == "deleted" else "# # API_TOKEN=fw://local.shop/api-token\n")
     output = _leave(user, status=20 if line == "kept" else 0)
     assert ("API_TOKEN" in output) == (line == "kept")

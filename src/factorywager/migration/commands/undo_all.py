@@ -59,7 +59,7 @@ def undo_all(
             scope.migrations.plan_cleanup(scope.selector, scope.chosen, set(only_copies), needs_manifests=has_problems)
         )
         _add_remaining(session, scope, planner, only_copies, cleanup, values, report)
-        _warn_of_risks(session, scope.checkout, writes)
+        _warn_of_git(session, writes)
         _carry_out(session, scope, writes, cleanup, report, dry_run=options.dry_run)
     except BaseException as error:  # Ctrl-C too: the report must say what was changed
         if options.dry_run or not (report.undone or report.writes):
@@ -155,20 +155,17 @@ def _add_remaining(
         find_remote_only_entries(session.operations, session.store, checkout, contents)
     ).items():
         report.add_store_only_entries([ref for ref in refs if ref not in planner.failed], store)
+    unloaded = [
+        os.path.join(folder, MANIFEST_NAME) for folder in checkout.own_folders if checkout.projects.get(folder) is None
+    ]
+    report.invalid_manifests = [path for path in unloaded if os.path.exists(path)]
     report.lost = planner.lost
     report.commented = planner.commented
     if cleanup.keeps_manifests:
         report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
 
 
-def _warn_of_risks(session: Session, checkout: Checkout, writes: Sequence[WriteBack]) -> None:
-    for folder in checkout.own_folders:
-        path = os.path.join(folder, MANIFEST_NAME)
-        if checkout.projects.get(folder) is None and os.path.exists(path):
-            session.output.warning(
-                f"{os.path.relpath(path)} cannot be loaded, so only the secrets that have a line are written; run "
-                "`fw check` to see why"
-            )
+def _warn_of_git(session: Session, writes: Sequence[WriteBack]) -> None:
     for write in writes:
         path = write.file.path
         deadline = Deadline(session.operations.timeout)

@@ -36,6 +36,7 @@ class UndoReport:
         writes: the files into which stored values were written so far.
         manifests: the folders that had a manifest before.
         commented: by file, the variables whose values come back as comments.
+        invalid_manifests: the paths of those that cannot be loaded, so that ``--all`` may have missed values.
         outdated: the variables whose lines get an older value than `run` delivers.
         lost: by path, the settings that were deleted after the import, and do not come back.
     """
@@ -47,6 +48,7 @@ class UndoReport:
         self.writes: list[WriteBack] = []
         self.manifests: Sequence[str] = ()
         self.commented: dict[str, list[str]] = {}
+        self.invalid_manifests: Sequence[str] = ()
         self.outdated: Sequence[str] = ()
         self.lost: Mapping[str, Sequence[str]] = {}
         self._session = session
@@ -132,7 +134,8 @@ class UndoReport:
         if self._dry_run:
             lines.append("Dry run: nothing was changed.")
         text = "\n".join(fit_line(escape_text(adapt_program_name(line)), 2, STDOUT) for line in lines)
-        status = _EXIT_INCOMPLETE if any(secret["problem"] for secret in self._remaining) else 0
+        is_incomplete = self.invalid_manifests or any(secret["problem"] for secret in self._remaining)
+        status = _EXIT_INCOMPLETE if is_incomplete else 0
         return Result(self._build_document, text=text, status=status, failure=failure)
 
     def _build_document(self) -> UndoneImport:
@@ -278,6 +281,11 @@ class UndoReport:
             yield f"Could not write {', '.join(names)} into {file}: {problem}."
         if problems:
             yield "Those lines are unchanged. Use `fw get NAME` to read a value, and keep the secret in the store."
+        for path in self.invalid_manifests:
+            yield (
+                f"{os.path.relpath(path)} cannot be loaded, so secrets without a line were skipped. Fix what "
+                "`fw check` reports, and run this command again."
+            )
         for file, names in self._dangling.items():
             yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
         for file, names in self._absent.items():

@@ -220,6 +220,7 @@ class LeavingPlanner:
         referred = self._values.reference_values
         if before.is_dotenv:
             values = self._line_values.get(file.path, {})
+            file = self._drop_obsolete_lines(file)
             marks = [mark._replace(is_declared=True) for mark in file.placeholders]
             loaders = self._loaders.find_loaders(file) if marks else []
             write = plan_write_back(file._replace(placeholders=marks), values, referred, loaders)
@@ -234,6 +235,25 @@ class LeavingPlanner:
                 self._filled.add((file.path, mark.variable))
                 self._filled_entries.update(place.ref for place in mark.entries[:1])
         return write
+
+    def _drop_obsolete_lines(self, file: FileWithPlaceholders) -> FileWithPlaceholders:
+        """Return a file without the placeholders of secrets that are neither declared nor stored any more."""
+        if file.project is None or file.loaders is None:
+            return file
+        obsolete = {
+            mark.statement_index
+            for mark in file.placeholders
+            if mark.variable not in file.project.manifest.declarations
+            if mark.entries and self._values.absent.issuperset(mark.entries)
+        }
+        kept = [number for number in range(len(file.statements)) if number not in obsolete]
+        new_numbers = {old: new for new, old in enumerate(kept)}
+        marks = [
+            mark._replace(statement_index=new_numbers[mark.statement_index])
+            for mark in file.placeholders
+            if mark.statement_index not in obsolete
+        ]
+        return file._replace(statements=[file.statements[number] for number in kept], placeholders=marks)
 
     def _list_unrestored_blanks(self, file: FileWithPlaceholders) -> dict[str, str]:
         problems: dict[str, str] = {}
