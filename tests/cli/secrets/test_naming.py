@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 
 import pytest
@@ -168,9 +169,9 @@ def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: Command
     file = blog.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.DATABASE_URL]", '[secrets.DATABASE_URL]\ntype = "url"'))
     assert "`fw run` will fail" not in blog("set", "database-url", stdin=b"postgres://new").err
-    refused = "DATABASE_URL must be a URL that starts with a scheme, such as https://; `fw run` will fail"
-    assert refused in blog("set", "database-url", stdin=b"pasted").err
-    assert refused in blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"pasted-again").err
+    refused = r"DATABASE_URL .*must be a URL that starts with a scheme, such as https://; `fw run` will fail"
+    assert len(re.findall(refused, blog("set", "database-url", stdin=b"pasted").err)) == 1
+    assert re.search(refused, blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"pasted-again").err)
     assert blog("run", "--", "true").status == 14
     assert blog("rotate", "DATABASE_URL", "--driver", "by-hand", stdin=b"postgres://newer").status == 0
     assert blog("run", "--", "true").status == 0
