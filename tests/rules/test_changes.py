@@ -199,6 +199,59 @@ def test_a_setting_is_named_and_not_declared(ann):
     assert (values["PORT"], warnings) == ("3000", "")
 
 
+def test_a_secret_in_place_of_a_setting_is_declared(ann):
+    file = import_shop(ann)
+    file.write_text(f"{file.read_text()}DATABASE_URL=sqlite:///dev.db\n")
+    url = f"postgres://app:{NEW}@db/shop"
+    (warning,) = change(ann, "set DATABASE_URL", url)
+    assert "remove that line" in warning
+    replace_line(file, "DATABASE_URL", "")
+    assert start_app(ann)[0]["DATABASE_URL"] == url
+
+
+def test_a_url_above_an_overriding_line_is_named(ann):
+    file = import_shop(ann)
+    file.write_text(f"{file.read_text()}SMTP_URL=smtp://app:${{MAIL_PASSWORD}}@mail\n")
+    assert change(ann, "set MAIL_PASSWORD") == []
+    assert start_app(ann)[0]["SMTP_URL"] == f"smtp://app:{NEW}@mail"
+    file.write_text(f"{file.read_text()}MAIL_PASSWORD={OTHER}\n")
+    assert "SMTP_URL may get an empty MAIL_PASSWORD" in start_app(ann)[1]
+
+
+def test_a_url_that_godotenv_cannot_build_is_named(ann):
+    texts = {
+        "go.mod": "module shop\nrequire github.com/joho/godotenv v1.5.1\n",
+        ".env": f"API_TOKEN={OLD}\nDB_PASSWORD=\nDB_URL=postgres://app:${{DB_PASSWORD}}@db/shop\n",
+    }
+    write_project(ann, ann.home / "shop", texts)
+    ann.do("import")
+    (warning,) = change(ann, "set DB_PASSWORD")
+    assert "godotenv builds DB_URL without" in warning
+
+
+def test_a_profiles_line_that_is_switched_off_is_named_once(ann):
+    import_shop(ann, production=f"API_TOKEN={OTHER}\n")
+    file = ann.directory / ".env.production"
+    file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
+    assert "API_TOKEN is commented out in .env.production" in start_app(ann, "--profile", "production")[1]
+    assert start_app(ann, "--profile", "production")[1] == ""
+
+
+def test_a_job_at_the_root_of_a_monorepo_gets_the_stored_value_for_a_sample(ann):
+    texts = {
+        ".gitignore": ".env\n",
+        "package.json": '{"workspaces": ["apps/*"]}',
+        "apps/api/package.json": '{"dependencies": {"dotenv": "16"}}',
+        "apps/api/.env.example": "API_TOKEN=changeme\n",
+        "apps/api/.env": f"API_TOKEN={OLD}\n",
+    }
+    write_project(ann, ann.home / "shop", texts)
+    ann.do("import")
+    ann.shell("git add -A; git commit -qm Import; git clone -q . ../job; cp apps/api/.env.example ../job/apps/api/.env")
+    ann.directory = ann.home / "job"
+    assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+
+
 def test_a_dry_run_changes_no_file(ann):
     file = import_shop(ann)
     before = file.read_bytes()

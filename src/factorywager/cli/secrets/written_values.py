@@ -17,6 +17,7 @@ from .remaining_values import advise_removal, is_place_of, make_reported_variabl
 
 if TYPE_CHECKING:
     from ...model import Ref
+    from ...project.dotenv.layout import DotenvLayout
     from ...project.inventory import Inventory, ValueLocation
     from ...project.outcome import ValueOutcome
     from ...project.project import Project
@@ -133,20 +134,33 @@ def _find_problem(
     is_invalid = outcome is not None and outcome.status is ValueStatus.INVALID
     if outcome is not None and is_invalid and name not in session.get_cached(make_reported_variables):
         return f"{outcome.problem}; `fw run` will fail until you fix the value or its rule in the manifest"
-    return _find_development_file(resolver, name)
-
-
-def _find_development_file(resolver: Resolver, name: str) -> str | None:
-    """Warn of ``.env.development``, which development servers load over ``.env`` without any profile."""
     layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
     if layout is None or not layout.loaders or len(resolver.manifest.profiles) > 1:
         return None
-    for file in layout.find_other_files(name, layout.find_primary_file(name)):
+    return _find_development_file(layout, name) or _find_unexpanded_use(layout, name)
+
+
+def _find_development_file(layout: DotenvLayout, name: str) -> str | None:
+    """Warn of ``.env.development``, which development servers load over ``.env`` without any profile."""
+    for file in layout.find_rivals(name, layout.find_primary_file(name)):
         if file.mode == _DEVELOPMENT and os.path.dirname(file.path) == layout.table.directory:
             is_stored = file.lines[name].refers_to_store
             fix = f"run `fw set {name} --profile {_DEVELOPMENT}`" if is_stored else "change or remove that line"
             return f"commands that load {os.path.relpath(file.path)} still take {name} from there; {fix}"
     return None
+
+
+def _find_unexpanded_use(layout: DotenvLayout, name: str) -> str | None:
+    """Warn of a line that is built from the variable, if the loader finds its parts only in the file."""
+    if not any(loader.name == "godotenv" for loader in layout.loaders):
+        return None
+    from ...project.dotenv.values import list_used_variables
+
+    lines = (line for file in layout.imported for line in file.lines.values() if line.form == "value")
+    built = next((line.name for line in lines if name in list_used_variables(line.text)), None)
+    if built is None:
+        return None
+    return f"godotenv builds {built} without the stored {name}; run `fw set {built}` with its full value"
 
 
 def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:

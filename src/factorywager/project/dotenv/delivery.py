@@ -328,14 +328,20 @@ class DotenvDelivery:
     def _mention_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
         """Name the stored values that have come after their lines, as with `git pull`."""
         names = [name for name in layout.table.variables if not _is_linked(layout, name)]
-        if not names or self._request.mention is None:
+        # Switching off a profile's line does not bring back the line of .env, as it would for a loader.
+        switched_off = [name for file in layout.selected for name in file.disabled if layout.find_base_file(name)]
+        if not (names or switched_off) or self._request.mention is None:
             return
-        from .hiding import find_hidden_values
+        from .hiding import describe_broken_uses, find_hidden_values
 
-        wanted = [
-            name for name in names if self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
-        ]
-        for line in (yield from find_hidden_values(resolver, wanted, ("sample", "unlinked"))):
+        def is_wanted(name: str) -> bool:
+            return self._request.may_deliver(name) and not self._is_set_by_caller(resolver, name)
+
+        for warning in filter(None, (describe_broken_uses(layout, name) for name in names)):
+            self._request.warn(warning)
+        hidden = yield from find_hidden_values(resolver, filter(is_wanted, names), ("sample", "unlinked"))
+        hidden += yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ("disabled",))
+        for line in hidden:
             self._mention(line.warning)
 
     def _deliver_undeclared(
@@ -475,7 +481,7 @@ class DotenvDelivery:
             if request.may_deliver(name) and declared[name].allows_delivery(request.level)
         ]
         has_profile = len(member.manifest.profiles) > 1
-        names = [name for name in names if has_profile or not _is_value(layout.find_line(name))]
+        names = [name for name in names if has_profile or not _has_own_value(member, name)]
         values = yield from self._reader.resolve_values(member, names)
         self._other_secrets += values.items()
         yield from self._relink(member, values)
@@ -513,8 +519,10 @@ def _is_linked(layout: DotenvLayout, name: str) -> bool:
     return TURBO not in layout.table.loaders and not any(loader.ignores_environment for loader in layout.loaders)
 
 
-def _is_value(line: DotenvLine | None) -> bool:
-    return line is not None and not line.refers_to_store and bool(line.text.strip("'\""))
+def _has_own_value(resolver: Resolver, name: str) -> bool:
+    """Whether a variable's line has a value that wins over the stored one."""
+    file = resolver.dotenv.find_overriding_file(name)
+    return file is not None and bool(file.lines[name].text.strip("'\""))
 
 
 def _format_path(file: DotenvFile) -> str:

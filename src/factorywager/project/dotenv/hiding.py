@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ...model.named_tuple import NamedTuple
 from ..location import get_current_directory, is_within
+from .lines import index_lines
 from .loaders import TURBO
 from .values import is_sample, list_used_variables
 
@@ -70,6 +71,21 @@ def find_hidden_values(
     stored = {place.variable for place in inventory.places if place.kind == "store" and place.error is None}
     # Look again: the inventory has told the layouts which variables have an entry in the selected profile.
     return _list_hiding_lines(resolver, [name for name in candidates if name in stored], kinds)
+
+
+def describe_broken_uses(layout: DotenvLayout, variable: str) -> str | None:
+    """Warn of the lines that are built from a reference which a later line overrides, and which so gets no value."""
+    file = layout.find_base_file(variable)
+    if file is None or file.lines[variable].form != "value" or f"FW_{variable.upper()}_" not in file.text:
+        return None
+    earlier = index_lines(file.text[: file.lines[variable].span[0]])
+    built = [name for name, line in earlier.items() if variable in list_used_variables(line.text)]
+    if not built or variable not in earlier or earlier[variable].form != "reference":
+        return None
+    return (
+        f"{', '.join(built)} may get an empty {variable}, because {file.format_location(variable)} sets that further "
+        "down; move that line up, below the variable's reference"
+    )
 
 
 def _list_hiding_lines(

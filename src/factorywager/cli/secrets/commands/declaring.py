@@ -18,7 +18,7 @@ from ...project import current
 from ..naming import find_declaration, find_declared_variable, find_project, is_typed_as_variable
 
 if TYPE_CHECKING:
-    from ....model import Ref
+    from ....model import Ref, Secret
     from ....project.dotenv.layout import DotenvFile, DotenvLayout
     from ....project.project import Project
     from ...session import Session
@@ -40,11 +40,14 @@ class PendingDeclaration(NamedTuple):
     setting: str | None = None
 
     @classmethod
-    def plan(cls, session: Session, name: str, ref: Ref) -> PendingDeclaration | None:
+    def plan(cls, session: Session, name: str, ref: Ref, value: Secret | None = None) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
         At a terminal the user is asked. A script declares a name that is written like a variable, unless it names the
         service too, and any name for which a dotenv file has an empty or sample line.
+
+        Args:
+            value: the one that the user has entered; any other is taken for a secret.
         """
         project = find_project(session, ref.service)
         is_plain = session.in_project and not name.startswith("fw://")
@@ -57,7 +60,7 @@ class PendingDeclaration(NamedTuple):
             return None
         found = _find_line(session, project, variable)
         has_sample = found is not None and _is_sample(*found, variable)
-        if found is not None and not has_sample and _is_setting(project, found[1], variable):
+        if found is not None and not has_sample and _is_setting(project, found[1], variable, value):
             return cls(variable, None, setting=found[1].format_location(variable))
         if not is_plain and found is None:
             return cls(variable, None) if typed.isupper() and project.manifest.dotenvs else None
@@ -142,9 +145,12 @@ def _is_sample(layout: DotenvLayout, file: DotenvFile, variable: str) -> bool:
     return file.lines[variable].refers_to_store or is_sample(layout, file.lines[variable])
 
 
-def _is_setting(project: Project, file: DotenvFile, variable: str) -> bool:
-    """Whether a line has a value that `import` would leave.  A profile may override that with a stored value."""
+def _is_setting(project: Project, file: DotenvFile, variable: str, value: Secret | None) -> bool:
+    """Whether `import` would leave both the line's value and the new one.  A profile may override any line."""
+    if value is None or project.manifest.profiles[-1] != DEFAULT_PROFILE:
+        return False
     from ....formats.classification import find_suspicion
 
-    is_default = project.manifest.profiles[-1] == DEFAULT_PROFILE
-    return is_default and find_suspicion(variable, file.lines[variable].text.strip("'\"")) is None
+    with value.bytes as view:
+        texts = (file.lines[variable].text.strip("'\""), str(view, "utf-8", "replace"))
+    return not any(find_suspicion(variable, text) for text in texts)

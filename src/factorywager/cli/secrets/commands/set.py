@@ -77,7 +77,7 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
 
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else read_value(session, options.value, ref)
-    pending = PendingDeclaration.plan(session, options.name, ref)
+    pending = PendingDeclaration.plan(session, options.name, ref, value if isinstance(value, Secret) else None)
     result = _store_or_generate(session, options, ref, value)
     if pending is not None:
         result.notes = (*result.notes, *pending.apply(session))
