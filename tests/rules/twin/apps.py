@@ -73,7 +73,7 @@ APPS = {
             "compose.production.yaml": _SERVICE.format("[.env, .env.production]"),
         },
         "docker-compose config --format json",
-        "docker-compose --env-file .env --env-file .env.production -f compose.production.yaml config --format json",
+        "docker-compose -f compose.production.yaml config --format json",
         names_production=True,
         is_container=True,
     ),

@@ -52,6 +52,8 @@ def build_example(app, values):
 
 def build_production(app, values):
     text = _suit_loader(app, _PRODUCTION)
+    if app.is_container:  # Compose would build these from the values of .env, so people write them out
+        text = text.replace("${API_HOST}", "api.shop.example.com").replace("${DB_PASSWORD}", values["DB_PASSWORD"])
     for name, value in values.items():
         text = assign(text, name, value)
     return text
