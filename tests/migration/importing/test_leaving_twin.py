@@ -8,6 +8,7 @@ import stat
 import pytest
 from dotenv import dotenv_values
 
+from harness.loaders import HOME, find_node
 from rules.user import User
 
 from .workshop import OTHER, SECRET, read, write
@@ -247,6 +248,20 @@ def test_each_app_of_a_monorepo_gets_its_own_additions(tmp_path):
     assert _load(user) == {"ROOT_TOKEN": SECRET}
     assert _load(user, "apps/api/.env") == {"API_TOKEN": f"{SECRET}api"}
     assert _load(user, "apps/web/.env") == {"API_TOKEN": f"{SECRET}web", "MAIL_TOKEN": OTHER}
+
+
+def test_node_s_dotenv_reads_the_added_lines(tmp_path):
+    user = User(tmp_path)
+    user.directory = tmp_path / "shop"
+    write(user, {"package.json": '{"dependencies": {"dotenv": "*"}}', ".env": ENV, ".env.production": PRODUCTION})
+    user.do("import .env .env.production")
+    added = {"MAIL_TOKEN": f"{OTHER} #1 $HOME", "TLS_SECRET": f"{THIRD}\nit's two lines"}
+    for name, value in added.items():
+        _set(user, name, value, has_line=False)
+    _leave(user)
+    script = f"console.log(JSON.stringify(require('{HOME}/node_modules/dotenv').parse(fs.readFileSync('.env'))))"
+    loaded = json.loads(user.start(find_node(), "-e", script).out)
+    assert loaded == {"PORT": "3000", "API_TOKEN": SECRET, "DB_PASSWORD": f"{SECRET}2", **added}
 
 
 def test_a_value_that_no_line_can_hold_is_named(user):
