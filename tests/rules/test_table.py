@@ -192,6 +192,8 @@ def check_import_undo(world):
     done = world.user.fw("import --undo --all")
     assert done.status == 0, done
     written = {name: dotenv_values(world.root / world.files.get(name, ".env")).get(name) for name in world.values}
+    if profile := world.user.env.get("FACTORYWAGER_PROFILE"):
+        written |= dotenv_values(world.root / f".env.{profile}")
     assert written == world.values, done
 
 

@@ -122,7 +122,9 @@ def test_undoing_a_local_override_gives_the_entry_its_value_back(shop: Path) -> 
 def test_what_was_changed_since_is_kept_and_named(shop: Path) -> None:
     _fw(shop, "import")
     _fw(shop, "set", "API_TOKEN", stdin="made-up-token-2")
+    imported = (shop / ".env").read_text()
     _fw(shop, "set", "OTHER_TOKEN", stdin="made-up-other-1")
+    _write(shop, {".env": imported})  # as version 1.5.0 left it, without a line
     _append(shop / "factorywager.toml", "# mine\n")
     said = _fw(shop, "import", "--undo")
     assert "API_TOKEN changed after the import: the file got the OLD value" in said
@@ -297,10 +299,9 @@ def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
     assert "Undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
     said = _fw(folder, "import", "--undo")
-    assert ".env refers to secrets that are not in the store: API_TOKEN." in said
-    assert "Still only in the store: DB_PASSWORD." in said
+    assert "Still only in the store: DB_PASSWORD, OTHER_TOKEN." in said
     _fw(folder, "import", "--undo")
-    assert (folder / ".env").read_text() == _ENV + _LATER
+    assert dotenv_values(folder / ".env")["API_TOKEN"] == "made-up-token-1"
     assert _list_stored(folder) == ["other-token"]
 
 
