@@ -40,6 +40,14 @@ def test_importing_a_profile_leaves_plain_run_alone(command: CommandLine, loader
     assert "warning" not in command("check").err
 
 
+def test_a_setting_stays_one_if_only_the_profile_has_a_secret_for_it(command: CommandLine) -> None:
+    import_files(command, NODE | {".env": f"STRIPE_KEY={SECRET}\nDATABASE_URL=sqlite:///dev.db\nMAIL_PASSWORD=\n"})
+    before = run_env(command)
+    production = f"DATABASE_URL=postgres://app:{OTHER}@db/shop\nMAIL_PASSWORD={OTHER}\n"
+    import_files(command, {".env.production": production}, ".env.production")
+    assert (command("run", "--", "true").err, run_env(command)) == ("", before)
+
+
 @pytest.mark.parametrize(("loader", "file"), [(NODE, ".env.production"), (NEXT, ".env.staging")], ids=["node", "next"])
 def test_a_file_that_appears_leaves_plain_run_alone(command: CommandLine, loader: dict[str, str], file: str) -> None:
     import_files(command, loader | BASE)
@@ -147,6 +155,15 @@ def test_the_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine
     command.env["FACTORYWAGER_PROFILE"] = "production"
     assert read_everywhere(command, "DATABASE_URL") == {"postgres://db/shop"}
     assert explain_source(command, "DATABASE_URL").endswith(".env.production")
+
+
+def test_an_empty_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine) -> None:
+    files = BASE | {".env.production": f"STRIPE_KEY=\nMAIL_TOKEN={OTHER}\nPORT=80\n"}
+    import_files(command, PYTHON | files, *files)
+    assert b".env.production: for the profile production" in command("project", "explain", "PORT").out
+    command.env["FACTORYWAGER_PROFILE"] = "production"
+    assert (run_env(command)["STRIPE_KEY"], command("get", "STRIPE_KEY").out.strip()) == ("", b"")
+    assert b".env: overridden by the profile" in command("project", "explain", "PORT").out
 
 
 def test_the_profile_overrides_the_file_for_tests(command: CommandLine) -> None:

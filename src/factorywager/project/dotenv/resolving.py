@@ -149,10 +149,16 @@ class DotenvSources:
             from .profiles import find_own_entries
 
             yield from find_own_entries(resolver, [each.variable for each in declarations])
-        is_decided = self._is_decided_by_line if files_first else self._replaces_inherited_entry
+        is_decided = self._is_decided_by_line if files_first else self.replaces_inherited_entry
         decided = [each for each in declarations if is_decided(each.variable)]
         unset = {each.variable: ValueOutcome(each, ValueStatus.MISSING_REQUIRED) for each in decided}
         return unset | self.resolve_from_caller(decided if files_first else ())
+
+    def replaces_inherited_entry(self, name: str) -> bool:
+        """Whether a selected profile has a line in place of an entry of its own; resolve the variable first."""
+        if len(self._profiles) == 1 or (file := self.find_overriding_file(name)) is None:
+            return False
+        return file.mode not in (None, self.layout_by_variable[name].entry_profiles.get(name))
 
     def record_entries(self, name: str, services: Collection[str | None]) -> None:
         """Remember the strongest profile that has an entry for a variable.
@@ -254,11 +260,6 @@ class DotenvSources:
 
     def _is_decided_by_line(self, name: str) -> bool:
         return bool(self.find_overriding_file(name) or self.find_disabling_file(name))
-
-    def _replaces_inherited_entry(self, name: str) -> bool:
-        if len(self._profiles) == 1 or (file := self.find_overriding_file(name)) is None:
-            return False
-        return file.mode not in (None, self.layout_by_variable[name].entry_profiles.get(name))
 
     def _list_active(self, layout: DotenvLayout) -> list[DotenvFile]:
         return [*layout.selected, *(file for file in layout.imported if file.mode is None)]

@@ -25,6 +25,7 @@ from ..due_dates import describe_due_dates
 
 if TYPE_CHECKING:
     from ....middleware.audit.format.event import AuditEvent
+    from ....project.dotenv.layout import DotenvLayout
     from ....project.manifest.compiled import Declaration, Manifest
     from ....project.resolver import Resolver
     from .documents import Explanation, LocationExplanation, SourceExplanation
@@ -139,7 +140,11 @@ def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[Locat
         folder, profile = place.resolver.project.directory, place.resolver.manifest.profiles[-1]
         states = [
             *(["not used here"] if place.is_selected and place.kind != "dotenv" else []),
-            *(["used if your dotenv loader prefers it"] if place.is_selected and place.kind == "dotenv" else []),
+            *(
+                [_describe_file(resolver.dotenv.layout_by_variable[outcome.name], outcome.name, place.description)]
+                if place.is_selected and place.kind == "dotenv"
+                else []
+            ),
             *([f"for {os.path.relpath(folder)}"] if folder != resolver.project.directory else []),
             *([f"for the profile {profile}"] if profile not in resolver.manifest.profiles else []),
             *(["protected"] if place.is_protected else []),
@@ -151,9 +156,17 @@ def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[Locat
 
 def _list_files(resolver: Resolver, setting: ValueOutcome) -> list[LocationExplanation]:
     """The dotenv files that set a setting, besides its source."""
-    files = resolver.dotenv.settings[setting.name].find_other_files(setting.name, None)
-    state = "used if your dotenv loader prefers it"
-    return [{"place": file.path, "state": state} for file in files if file.path != setting.source]
+    layout = resolver.dotenv.settings[setting.name]
+    paths = [file.path for file in layout.find_other_files(setting.name, None) if file.path != setting.source]
+    return [{"place": path, "state": _describe_file(layout, setting.name, path)} for path in paths]
+
+
+def _describe_file(layout: DotenvLayout, name: str, path: str) -> str:
+    """When a program gets the value of a dotenv file that is not the variable's source."""
+    if layout.is_set_by_profile(name):
+        return "overridden by the profile"
+    file = next(each for each in layout.files if each.path == path)
+    return f"for the profile {file.mode}" if layout.is_unread(file) else "used if your dotenv loader prefers it"
 
 
 def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | None:

@@ -6,8 +6,8 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....errors import AccessDeniedError, NotFoundError
-from ....model import Ref
+from ....errors import AccessDeniedError, CorruptError, NotFoundError
+from ....model import Ref, Secret
 from ....model.ref import variable_to_entry_name
 from ....model.reference import Reference
 from ....model.settings import FORWARDED_STORE
@@ -79,6 +79,8 @@ def _resolve_variable(
     """
     outcomes = session.run(resolver.resolve_all([declaration.variable]))
     outcome = outcomes[declaration.variable]
+    if outcome.value is None and resolver.dotenv.replaces_inherited_entry(declaration.variable):
+        return _read_profile_blank(resolver, declaration)
     is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
     if entry_ref is not None and (is_callers or outcome.status == "invalid"):
         return read_entry(session, Reference(entry_ref))
@@ -91,6 +93,23 @@ def _resolve_variable(
     return EntryValue(
         entry_ref or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or ""
     )
+
+
+def _read_profile_blank(resolver: Resolver, declaration: Declaration) -> EntryValue:
+    """The empty value of a profile's line, in place of the entry that the profile would inherit.
+
+    Raises:
+        CorruptError: the line is not empty, and has no value all the same.
+    """
+    name = declaration.variable
+    file = resolver.dotenv.find_overriding_file(name)
+    assert file is not None
+    if file.lines[name].text.strip("'\""):
+        raise CorruptError(
+            f"cannot read the value of {name} in {file.format_location(name)}",
+            hint="run `fw check` with the same profile to see whether one of its parts is missing",
+        )
+    return EntryValue(Ref(resolver.manifest.service, declaration.entry), Secret(b""), file.path)
 
 
 def _find_undeclared(session: Session, name: str) -> EntryValue | None:
