@@ -138,6 +138,13 @@ def test_the_entry_of_a_profile_without_a_file_overrides_any_line(command: Comma
     assert "does not pass" not in command("check").err
 
 
+def test_a_setting_stays_one_if_only_the_profile_has_an_entry_for_it(command: CommandLine) -> None:
+    import_files(command, PYTHON | BASE)
+    add_profiles(command)
+    set_value(command, "PORT", "80", "production")
+    assert (run_env(command), run_env(command, "--profile", "production")["PORT"]) == (DEVELOPMENT_VALUES, "80")
+
+
 def test_a_line_still_overrides_an_inherited_entry(command: CommandLine) -> None:
     import_files(command, BASE)
     add_profiles(command)

@@ -274,21 +274,15 @@ class DotenvDelivery:
     def _should_set_directly(self, layout: DotenvLayout, name: str, value: str) -> bool:
         if name in self._request.requested or self._is_set_by_caller(self._resolver, name):
             return True
-        if name in self._from_files and self._is_secret_only_in_profiles(layout, name):
-            return self.router.allows_setting(layout, name)
         line = layout.find_line(name)
         if line is not None and line.is_uncommented_uri and not _select_refs(line, self._resolver.list_entries([name])):
             self._request.warn(f"{name} refers to another secret in the dotenv file; use `fw run --env-file` to get it")
             return False
         if parts := self._resolver.dotenv.template_inputs.get(name):
             self.router.warn_of_ignored_inputs(layout, name, parts)
-        return self.router.can_set_directly(layout, name, value, is_stored=name not in self._from_files)
-
-    def _is_secret_only_in_profiles(self, layout: DotenvLayout, name: str) -> bool:
-        """Whether a variable is declared only because a file such as ``.env.production`` had a secret for it."""
-        manifest = self._resolver.manifest
-        lines = (file.lines[name] for file in layout.imported if file.mode is not None and name in file.lines)
-        return any(line.refers_to_store for line in lines) and not manifest.declarations[name].required
+        is_stored = name not in self._from_files
+        is_required = self._resolver.manifest.declarations[name].required
+        return self.router.can_set_directly(layout, name, value, is_stored=is_stored, is_required=is_required)
 
     def _is_set_by_caller(self, resolver: Resolver, name: str) -> bool:
         return self._request.callers_first and resolver.dotenv.read_caller_value(name) is not None

@@ -72,11 +72,14 @@ class VariableRouter:
         """Whether the command, or a program that it starts, may load a file."""
         return not layout.is_unread(file) or self.is_loaded(layout, file)
 
-    def can_set_directly(self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool) -> bool:
+    def can_set_directly(
+        self, layout: DotenvLayout, name: str, value: str, *, is_stored: bool, is_required: bool = True
+    ) -> bool:
         """Return whether to set the variable directly, given that the caller has not set it.
 
         Args:
             is_stored: whether the value is from the store, and not from the variable's line.
+            is_required: if not, it may be declared for the sake of another profile, and its line is still a setting.
 
         Raises:
             ConflictError: a loader would alter the stored value that replaces a sample.
@@ -101,7 +104,9 @@ class VariableRouter:
                 f"value; put the # back"
             )
         elif line.form == "value" and not is_stored:
-            return self._can_set_from_line(layout, primary, line, value)
+            if is_required or not _is_moved_in_mode(layout, name):
+                self._mention_plaintext(layout, primary, line, value)
+            return self._can_set_from_line(layout, line) or (not is_required and self.allows_setting(layout, name))
         elif line.form == "value" and "$" in value and any(each.reexpands for each in layout.loaders):
             raise ConflictError(
                 f"{_format_path(primary)} has a placeholder value for {name}, so your dotenv loader would expand "
@@ -298,11 +303,10 @@ class VariableRouter:
 
         return layout.is_set_up or find_in_main_work_tree(layout.resolve_path(".env")) is not None
 
-    def _can_set_from_line(self, layout: DotenvLayout, primary: DotenvFile, line: DotenvLine, value: str) -> bool:
+    def _can_set_from_line(self, layout: DotenvLayout, line: DotenvLine) -> bool:
         """Whether to set a variable that its line gives a value: only if every loader would yield the same."""
         loaders, parts = layout.loaders, collect_dependencies(layout, [line.name])
         is_built = _is_built(line)
-        self._mention_plaintext(layout, primary, line, value)
         profile_parts = set(filter(layout.is_set_by_profile, parts))
         for part in parts - profile_parts:
             part_file = layout.find_primary_file(part)
@@ -330,6 +334,11 @@ class VariableRouter:
             f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
             f"`fw import {_format_path(primary)}` to store it, or remove that line if it is outdated"
         )
+
+
+def _is_moved_in_mode(layout: DotenvLayout, name: str) -> bool:
+    files = (file for file in layout.imported if file.mode is not None and name in file.lines)
+    return any(file.lines[name].refers_to_store for file in files)
 
 
 def _is_built(line: DotenvLine) -> bool:
