@@ -20,7 +20,7 @@ from .defaults import may_set_defaults, remove_comments
 from .layout import MAX_ENTRIES, MAX_FOLDERS, MAX_SOURCE_FILES, read_source, should_search_folder
 
 _OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
-_LIKELY_WORDS: Final = ("env", "conf", "setting", "package.json", "compose")
+_LIKELY_NAME: Final = r"env|conf|setting|package\.json|compose"
 
 # A name with a variable part: `.env.${mode}`, f".env.{mode}", ".env." + mode, ".env" + suffix.
 _COMPUTED_NAME: Final = r"""\.env(?<![\w)\]]\.env)(?:\.?(?:[$#]?\{|\$[\w(]|%[sv(])|\.["'`]|["'`]\s*(?:\+|\.\s))"""
@@ -38,7 +38,7 @@ _CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
 
 def collect_mentions(directory: str, top: str) -> str:
     """The text of the nearby files that mention dotenv files, for `is_mentioned`."""
-    paths = sorted(_list_sources(directory, top), key=lambda path: not _is_likely(os.path.relpath(path, directory)))
+    paths = sorted(_list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
     texts = []
     for path in paths[:MAX_SOURCE_FILES]:
         text = read_source(path)
@@ -56,8 +56,9 @@ def is_mentioned(mode: str, mentions: str) -> bool:
     return bool(mentions) and re.search(pattern, mentions) is not None
 
 
-def _is_likely(path: str) -> bool:
-    return os.sep not in path or any(word in path.lower() for word in _LIKELY_WORDS)
+def _is_likely(path: str, directory: str) -> bool:
+    relative = path.removeprefix(directory + os.sep).lower()
+    return os.sep not in relative or re.search(_LIKELY_NAME, relative) is not None
 
 
 def _list_sources(directory: str, top: str) -> Iterator[str]:
