@@ -342,7 +342,7 @@ class DotenvDelivery:
         for warning in filter(None, (describe_broken_uses(layout, name) for name in names)):
             self._request.warn(warning)
         hidden = yield from find_hidden_values(resolver, filter(is_wanted, names), ("sample", "unlinked"))
-        hidden += yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ("disabled",))
+        hidden += yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ["disabled"])
         for line in hidden:
             self._mention(line.warning)
 
