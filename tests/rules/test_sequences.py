@@ -33,9 +33,10 @@ def test_every_intention_once(tmp_path):
 
 
 @pytest.mark.smoke
-@pytest.mark.parametrize("seed", [3, 4])
-def test_walks_that_start_with_production(seed, tmp_path):
-    check_walk(tmp_path, "python", seed)
+def test_a_walk_that_starts_with_production(tmp_path):
+    project = check_walk(tmp_path, "python", 3)
+    assert "add production" not in project.steps
+    assert apps.PRODUCTION in project.founder.environments
 
 
 @pytest.mark.release

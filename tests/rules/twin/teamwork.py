@@ -66,7 +66,7 @@ def share_or_keep(project, person, environment, name):
     was_shared = project.is_shared(*key)
     is_private = project.shared is None or key in person.protected or key in person.personal
     if not is_private and (not was_shared or project.toss(0.75)):
-        person.fw("team", "push", name, *environment.options)
+        _push_key(person, environment, name)
         announce_value(project, person, environment, name, person.stored[key])
         return
     if project.shared is not None:
@@ -75,6 +75,12 @@ def share_or_keep(project, person, environment, name):
     for other in _list_others_in(project, person, environment):
         if not was_shared and key not in other.stored and not other.has_edited(*key):
             _enter_own_key(project, other, name)
+
+
+def _push_key(person, environment, name):
+    """A copy that was outdated before the change is a conflict, and the person means the new value."""
+    if person.try_fw(["team", "push", name, *environment.options]).status:
+        person.fw("team", "push", name, "--force", *environment.options)
 
 
 def change_team_value(project, person, environment):
