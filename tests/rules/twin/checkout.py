@@ -11,7 +11,7 @@ from . import apps, files
 
 
 class CommandFailedError(Exception):
-    """`fw` rejected what the manual says to do, so the two copies cannot go on together."""
+    """A command that the manual prescribes has failed, so the two copies cannot go on together."""
 
 
 class Checkout:
@@ -80,7 +80,10 @@ class Checkout:
     def shell(self, line):
         self.record(line)
         self.user.directory = self.folder
-        return self.user.shell(line)
+        done = self.user.start("bash", "-ec", line)
+        if done.status:
+            raise CommandFailedError(f"`{line}` exited with {done.status}: {done.err}")
+        return done.out.decode()
 
     def start_twin(self, environment, variables):
         """Return what the app gets from the plaintext files. It is started again only if they have changed."""

@@ -81,6 +81,7 @@ def work_on_branch(project, person, environment):
     project.random.choice([changes.add_key, changes.fill_blank, changes.change_key])(project, person, environment)
     project.branch = "main"
     with project.step("switch to the main branch", person):
+        person.shell("git diff --quiet || git commit -qam Change")
         person.shell("git switch -q main")
     with project.step("merge a branch", person):
         person.shell("git merge -q topic; git push -q origin main")
@@ -88,12 +89,13 @@ def work_on_branch(project, person, environment):
 
 def visit_old_branch(project, person, _environment):
     """It may be older than the import."""
+    project.publish(person)
     count = int(person.shell("git rev-list --count main"))
     with project.step("switch to an old branch"):
         person.shell(f"git switch -qC old main~{project.random.randrange(1, count)}")
         project.compare(person, DEVELOPMENT)
     with project.step("switch back", person):
-        person.shell("git switch -q main")
+        person.shell("git switch -q --discard-changes main")
 
 
 def run_ci_job(project, person, environment):
