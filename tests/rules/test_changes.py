@@ -316,6 +316,65 @@ def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
     assert ann.fw("check").status == 0
 
 
+@pytest.mark.parametrize("line", ["secret move API_TOKEN NEW_TOKEN", "delete API_TOKEN --undeclare"])
+def test_a_line_that_is_built_from_a_removed_variable_is_named(ann, line):
+    file = import_shop(ann)
+    file.write_text(f"{file.read_text()}API_URL=https://${{API_TOKEN}}@api\n")
+    assert change(ann, line) == ["warning: API_URL is still built from API_TOKEN; update .env:7"]
+
+
+def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):
+    file = import_shop(ann, "dotenv_values")
+    file.write_text(f"{file.read_text()}API_URL=https://${{NEW_TOKEN}}@api\n")
+    assert change(ann, "set NEW_TOKEN") == []
+    assert start_app(ann)[0]["API_URL"] == f"https://{NEW}@api"
+
+
+@each_loader
+def test_moving_keeps_a_line_switched_off(ann, loader):
+    file = import_shop(ann, loader)
+    file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
+    (warning,) = change(ann, "secret move API_TOKEN NEW_TOKEN")
+    assert "NEW_TOKEN is commented out in .env:3" in warning
+    assert not {"API_TOKEN", "NEW_TOKEN"} & start_app(ann)[0].keys()
+
+
+def test_moving_leaves_another_profiles_value_and_can_be_reversed(ann):
+    import_shop(ann, production=f"API_TOKEN={OTHER}\n")
+    for old, new in (("API_TOKEN", "NEW_TOKEN"), ("NEW_TOKEN", "API_TOKEN")):
+        assert change(ann, f"secret move {old} {new}") == []
+        values, warnings = start_app(ann)
+        assert (values[new], old in values, warnings) == (OLD, False, "")
+        assert start_app(ann, "--profile", "production")[0]["API_TOKEN"] == OTHER
+
+
+def test_deleting_a_profiles_value_removes_its_line(ann):
+    import_shop(ann, production=f"API_TOKEN={OTHER}\n")
+    (warning,) = change(ann, "delete API_TOKEN --profile production")
+    assert "which this profile inherits" in warning
+    ann.do("import --undo --all")
+    assert "API_TOKEN" not in (ann.directory / ".env.production").read_text()
+
+
+@pytest.mark.parametrize("name", ["NEW_TOKEN", "MAIL_PASSWORD"])
+def test_a_profiles_value_that_the_loader_cannot_read_is_named(ann, name):
+    import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
+    (warning,) = change(ann, f"set {name} --profile production")
+    assert f"your app does not get the profile's {name}" in warning
+    assert name in ann.fw("check --profile production").err
+    ann.do(re.findall(r"`fw ([^`]+)`", warning)[0])
+    assert f"{name}={NEW}" in (ann.directory / "FILE").read_text()
+
+
+def test_a_restored_secret_that_is_not_declared_is_named(ann):
+    import_shop(ann)
+    backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
+    sheet.write_text(ann.do(f"store backup {backup} --sheet"))
+    ann.do("delete API_TOKEN --undeclare")
+    (warning,) = change(ann, f"store restore {backup} --key {sheet}")
+    assert "does not declare API_TOKEN" in warning
+
+
 def test_a_variable_of_the_shell_is_named(ann):
     import_shop(ann)
     (warning,) = change(ann, "set API_TOKEN", API_TOKEN=OTHER)

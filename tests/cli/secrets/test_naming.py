@@ -162,7 +162,7 @@ def test_a_value_is_stored_even_if_the_project_s_file_takes_no_declaration(comma
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
     assert (done.status, "Stored NEW_KEY" in done.err) == (0, True)
-    assert "Could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
+    assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 
 def test_what_programs_need_is_said_before_it_is_gone_or_not_valid(blog: CommandLine) -> None:

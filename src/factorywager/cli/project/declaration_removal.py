@@ -7,13 +7,12 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...errors import ConflictError, FactoryWagerError
-from ...project.location import is_within
+from ...errors import ConflictError
 from . import current
 
 if TYPE_CHECKING:
     from ...project.dotenv.layout import DotenvLayout
-    from ...project.manifest_file import ManifestChange
+    from ...project.manifest_file import ManifestChange, ManifestFile
     from ..session import Session
 
 
@@ -40,26 +39,28 @@ class DeclarationRemoval(NamedTuple):
         note = f"{removed} {self.variable} from {os.path.relpath(self.change.path)}."
         if self.layout is None:
             return [note]
+        from .unlinking import remove_links
+
         return [note, *remove_links(session, self.layout, self.variable, every_profile=True)]
 
 
-def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:
-    """Remove a variable's comments and references from the imported files, and return a note for each file."""
-    from ...project.dotenv.linking import plan_unlink
+def require_only_in(session: Session, variable: str, profiles: Sequence[str]) -> str:
+    """Let the other profiles do without a variable, and return a note.
 
-    notes = []
-    for file in layout.imported:
-        if not is_within(file.real_path, layout.search_root) or (file.mode is not None and not every_profile):
-            continue
-        path = os.path.relpath(file.path)
-        try:
-            change = plan_unlink(file, variable)
-            if change is not None:
-                change.write(dry_run=session.dry_run)
-                notes.append(f"{'Would remove' if session.dry_run else 'Removed'} the line of {variable} from {path}.")
-        except FactoryWagerError as error:
-            session.output.warning(f"could not remove the line of {variable} from {path}: {error.message}")
-    return notes
+    Raises:
+        ConflictError: the manifest cannot be edited.
+    """
+    from ...project.manifest.writing import UneditableManifestError, set_keys
+    from ...project.permission_keeping import keep_permission
+
+    file = _find_declaring_file(_read_manifests(session), variable, hint="")
+    try:
+        text = set_keys(file.text, (*file.parent_tables, "secrets", variable), {"required": list(profiles)})
+    except UneditableManifestError as error:
+        raise ConflictError(f"{file.display_path}: {error}") from None
+    with keep_permission(variable, session.settings.profiles):
+        file.plan_change(text).write(dry_run=session.dry_run)
+    return f"{variable} {'would stay' if session.dry_run else 'stays'} declared for {', '.join(profiles)}."
 
 
 def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRemoval:
@@ -72,16 +73,9 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
         ConflictError: the manifests mention it elsewhere too, or cannot be edited.
     """
     from ...project.manifest.writing import UneditableManifestError, remove_declaration
-    from ...project.manifest_file import read_manifest_file
 
-    project = current.project(session)
-    project.require_checked_out()
-    files = [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
-    file = next(
-        (each for each in files if variable in _read_table(each.text, each.parent_tables).get("secrets", {})), None
-    )
-    if file is None:
-        raise ConflictError(f"cannot find the declaration of {variable}", hint=hint)
+    files = _read_manifests(session)
+    file = _find_declaring_file(files, variable, hint=hint)
     try:
         text = remove_declaration(file.text, variable, file.parent_tables)
     except UneditableManifestError as error:
@@ -92,6 +86,21 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     layout = current.resolver(session).dotenv.layout_by_variable.get(variable)
     keys = _read_table(file.text, file.parent_tables)["secrets"][variable]
     return DeclarationRemoval(variable, file.plan_change(text), layout, keys)
+
+
+def _read_manifests(session: Session) -> list[ManifestFile]:
+    from ...project.manifest_file import read_manifest_file
+
+    project = current.project(session)
+    project.require_checked_out()
+    return [read_manifest_file(path) for path in project.existing_paths if path.endswith(".toml")]
+
+
+def _find_declaring_file(files: Sequence[ManifestFile], variable: str, *, hint: str) -> ManifestFile:
+    for file in files:
+        if variable in _read_table(file.text, file.parent_tables).get("secrets", {}):
+            return file
+    raise ConflictError(f"cannot find the declaration of {variable}", hint=hint)
 
 
 def _read_table(text: str, table_path: Sequence[str]) -> Any:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import FactoryWagerError
 from ...model.plurals import join_first
 from ...model.settings import Settings
+from ...model.standard_names import variable_for_name
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ..project import current
 from . import naming
@@ -78,6 +79,8 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
             check_written(session, project, variables, is_named=_has_named_secrets(session))
             _warn_of_apps(session, written)
+            if session.command == "vault restore":
+                _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
             from .deleted_values import check_deleted, unlink_undeclared
 
@@ -121,6 +124,16 @@ def _has_named_secrets(session: Session) -> bool:
         return False
     options = session.options
     return bool(getattr(options, "name", None) or getattr(options, "names", None))
+
+
+def _warn_of_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
+    """Name the restored entries that the manifest of an imported project no longer declares."""
+    names = sorted(variable_for_name(ref.service, ref.name) for ref in refs if not ref.name.endswith(".base"))
+    if names and project.manifest.dotenvs:
+        session.output.warning(
+            f"the manifest does not declare {join_first(names, _MAX_NAMES)}; run `fw project add NAME` for each one "
+            "that your app needs"
+        )
 
 
 def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:

@@ -11,7 +11,7 @@ from ...errors import ConflictError
 from ...model.ref import variable_to_entry_name
 from ...project.inventory import take_inventory
 from ..project import current
-from ..project.declaration_removal import plan_removal, remove_links
+from ..project.declaration_removal import plan_removal
 from . import naming
 from .remaining_values import (
     advise_removal,
@@ -23,9 +23,9 @@ from .remaining_values import (
 
 if TYPE_CHECKING:
     from ...model import Ref
+    from ...project.dotenv.layout import DotenvLayout
     from ...project.inventory import ValueLocation
     from ...project.project import Project
-    from ...project.resolver import Resolver
     from ..session import Session
 
 # The kinds of places that are listed only if they have a value.
@@ -35,7 +35,7 @@ _KINDS_WITH_VALUES: Final = ("store", "dotenv", "file", "env")
 def check_deleted(session: Session, project: Project, variables: Mapping[str, Ref]) -> None:
     """Warn of each variable that still has a value elsewhere, or without which `run` fails.
 
-    An optional variable that has no value left loses its line.
+    An optional variable that has no value left loses its line, and so does one that the profile now inherits.
 
     Args:
         variables: the entries that were deleted.
@@ -54,10 +54,15 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
             # A dry run still finds the entry.
             places = [place for place in inventory.list_places(name) if not is_place_of(session, place, ref)]
             places = [place for place in places if place.resolver.project.directory == project.directory]
-            _warn_of_remaining_value(session, name, places)
-            has_value = any(place.is_selected and place.kind != "env" and place.error is None for place in places)
-            if not (has_value or is_undeclared):
-                _handle_missing_value(session, resolver, name, ref)
+            _warn_of_remaining_value(session, project, name, places)
+            if is_undeclared:
+                continue
+            remaining = [place for place in places if place.kind != "env" and place.error is None]
+            layout = resolver.dotenv.layout_by_variable.get(name)
+            if not remaining and project.manifest.requires(project.manifest.declarations[name]):
+                _handle_required(session, name, ref)
+            elif all(_is_inherited(project, place) for place in remaining):
+                _unlink(session, layout, name)  # without a value, a reference would give the app an empty one
 
 
 def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:
@@ -71,11 +76,18 @@ def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref])
         names = [line.name for line in resolver.dotenv.list_undeclared(layout)]
     for name in names:
         if variable_to_entry_name(name) in deleted:
-            for note in remove_links(session, layout, name):
-                session.output.note(note)
+            _unlink(session, layout, name)
 
 
-def _warn_of_remaining_value(session: Session, name: str, places: Sequence[ValueLocation]) -> None:
+def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
+    if layout is not None:
+        from ..project.unlinking import remove_links
+
+        for note in remove_links(session, layout, name):
+            session.output.note(note)
+
+
+def _warn_of_remaining_value(session: Session, project: Project, name: str, places: Sequence[ValueLocation]) -> None:
     place = next((place for place in places if place.error is not None or place.kind in _KINDS_WITH_VALUES), None)
     if place is None:
         return
@@ -83,17 +95,15 @@ def _warn_of_remaining_value(session: Session, name: str, places: Sequence[Value
         session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
         where, advice = advise_removal(session, place)
-        session.output.warning(f"{name} still has a value at {where}; {advice}")
+        inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
+        session.output.warning(f"{name} still has a value at {where}{inherited}; {advice}")
 
 
-def _handle_missing_value(session: Session, resolver: Resolver, name: str, ref: Ref) -> None:
-    manifest = resolver.manifest
-    if not manifest.requires(manifest.declarations[name]):
-        layout = resolver.dotenv.layout_by_variable.get(name)
-        if layout is not None and len(manifest.profiles) == 1:  # a reference would give the app an empty value
-            for note in remove_links(session, layout, name):
-                session.output.note(note)
-        return
+def _is_inherited(project: Project, place: ValueLocation) -> bool:
+    return place.ref is not None and project.manifest.select_service(place.ref.service) != place.ref.service
+
+
+def _handle_required(session: Session, name: str, ref: Ref) -> None:
     is_here = naming.find_declared_variable(session, ref) == name
     if is_here and _offer_undeclaring(session, name):
         return

@@ -139,7 +139,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
         mark_checkout_imported(session, resolver)
     if has_files and not options.names:
         setup.example_only = report_new_keys(session, resolver.dotenv.layouts[-1 if only is not None else 0 :])
-    if options.names:
+    if options.names and not setup.has_edited_files:
         asked = {outcome.name for outcome in to_prompt}
         setup.report_already_set(
             [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]

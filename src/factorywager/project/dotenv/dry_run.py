@@ -45,4 +45,6 @@ def try_delivery(
         yield from delivery.compute_variables(values)
     except ConflictError as error:
         return error
+    if len(resolver.manifest.profiles) > 1:
+        delivery.read_settings(values)  # which names the values that the loader keeps from the program
     return None

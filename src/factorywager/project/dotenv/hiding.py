@@ -128,8 +128,9 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
 
 def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: str) -> HidingLine | None:
     """The file that lacks a reference, if a reader gets a value in no other way."""
-    profiles = resolver.manifest.profiles
-    files = [file for file in layout.imported if file.mode is None or file.mode in profiles]
+    if layout.is_set_by_profile(variable):  # see `profiles.report_undelivered`
+        return None
+    files = [file for file in layout.imported if file.mode is None]
     lines = [file.lines[variable] for file in files if variable in file.lines]
     if not files or any(line.form == "reference" or list_used_variables(line.text) for line in lines):
         return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError
@@ -20,7 +20,7 @@ from .header import HEADER
 from .layout import DotenvFile
 from .lines import make_reference
 from .loaders import TURBO
-from .rewriting import remove_link, replace_lines
+from .rewriting import replace_lines
 from .values import is_sample, list_used_variables
 
 if TYPE_CHECKING:
@@ -129,12 +129,12 @@ def plan_links(
     ]
 
 
-def plan_unlink(file: DotenvFile, name: str) -> ManifestChange | None:
-    """The change that removes a variable's comment or reference; ``None`` if the file has neither."""
-    before = _read_editable(file.real_path) if name in file.text else None
+def plan_edit(file: DotenvFile, edit: Callable[[bytes], bytes]) -> ManifestChange | None:
+    """The change that applies an edit to a file as it is now; ``None`` if it has no effect."""
+    before = _read_editable(file.real_path)
     if before is None:
         return None
-    after = remove_link(before, name)
+    after = edit(before)
     return None if after == before else ManifestChange(file.real_path, before, after)
 
 

@@ -98,6 +98,7 @@ def _list_problems(layout: DotenvLayout, name: str, value: str | None, *, is_mem
         yield f"your dotenv loader would expand its $, because {where} sets it too; remove that line"
     for loader in layout.loaders:
         if loader.ignores_environment:
-            yield f"{loader.title} reads only {where}; give it the result of `fw export --format dotenv` instead"
+            export = f"fw export --secrets --profile {layout.profiles[-1]} --format dotenv -o FILE"
+            yield f"{loader.title} reads only {where}; point it at the file that `{export}` writes"
         elif loader.overrides and has_value:
             yield f"{loader.title} prefers {where}; load that file without overriding the environment"

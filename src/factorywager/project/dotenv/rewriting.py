@@ -4,45 +4,95 @@ from __future__ import annotations
 
 import re
 from codecs import BOM_UTF8
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from .header import add_header
 from .lines import index_lines, list_disabled
+from .values import list_used_variables
 
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
-    """The file with new comments or references for these variables; one without a line gets it at the end."""
-    text = raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")  # a comment may be in Latin-1
+    """The file with new comments or references for these variables.
+
+    One without a line gets it above the first line that is built from it, or else at the end.
+    """
+    text = _decode(raw)
     lacking = texts.keys() - index_lines(text).keys()
+    # A line that is commented out keeps its place, since later lines may be built from it.
     for offset in sorted((offset for name, offset in list_disabled(text).items() if name in lacking), reverse=True):
-        text = text[:offset] + text[offset:].lstrip(
-            "# \t"
-        )  # it keeps its place, since later lines may be built from it
-    lines, newline = index_lines(text), "\r\n" if "\r\n" in text else "\n"
-    parts, offset = [], 0
-    for line in sorted((lines[name] for name in texts if name in lines), key=lambda line: line.span):
-        glue = " " if text.startswith("#", line.span[1]) else ""
-        parts += [text[offset : line.span[0]], _format_line(line.name, texts[line.name], exported=line.exported), glue]
-        offset = line.span[1]
+        text = text[:offset] + text[offset:].lstrip("# \t")
+    lines = index_lines(text)
+    newline = "\r\n" if "\r\n" in text else "\n"
+    in_order = sorted(lines.values(), key=lambda line: line.span)
+    first_uses = {part: line.span[0] for line in reversed(in_order) for part in list_used_variables(line.text)}
+    edits: list[tuple[int, int, str]] = []
+    appended = ""
+    for name, new in texts.items():
+        if name in lines:
+            begin, end = lines[name].span
+            glue = " " if text.startswith("#", end) else ""
+            edits.append((begin, end, _format_line(name, new, exported=lines[name].exported) + glue))
+        elif name in first_uses:
+            begin = _find_row_start(text, first_uses[name])
+            edits.append((begin, begin, _format_line(name, new, exported=False) + newline))
+        else:
+            appended += _format_line(name, new, exported=False) + newline
+    parts = []
+    offset = 0
+    for begin, end, new in sorted(edits):
+        parts += [text[offset:begin], new]
+        offset = end
     rewritten = "".join([*parts, text[offset:]])
-    added = [_format_line(name, new, exported=False) + newline for name, new in texts.items() if name not in lines]
-    if added and rewritten and not rewritten.endswith(("\n", "\r")):
+    if appended and rewritten and not rewritten.endswith(("\n", "\r")):
         rewritten += newline
-    return add_header(
-        BOM_UTF8 * raw.startswith(BOM_UTF8) + "".join([rewritten, *added]).encode(errors="surrogateescape")
-    )
+    return add_header(_encode(rewritten + appended, like=raw))
 
 
 def remove_link(raw: bytes, name: str) -> bytes:
     """The file without a variable's comment or reference, even if that is commented out.  A value stays."""
-    text = raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")
+    return _edit_link(raw, name, lambda _: "")
+
+
+def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
+    """The file in which a comment or reference has another variable and entry, in its place and with its ``#``.
+
+    If the new variable has a line already, the old one is removed.
+    """
+    text = _decode(raw)
+    if new in index_lines(text) or new in list_disabled(text):
+        return remove_link(raw, old)
+
+    def rename(row: str) -> str:
+        row = row.replace(old, new, 1).replace(f"FW_{old.upper()}_", f"FW_{new.upper()}_", 1)
+        return re.sub(r"(fw://\S*/)[^\s/'\"]+", lambda found: found[1] + entry, row, count=1)
+
+    return _edit_link(raw, old, rename)
+
+
+def _edit_link(raw: bytes, name: str, edit: Callable[[str], str]) -> bytes:
+    """Apply an edit to the row, with its newline, that has a variable's comment or reference."""
+    text = _decode(raw)
     line = index_lines(text).get(name)
     offset = list_disabled(text).get(name) if line is None else line.span[0]
     if offset is None or (line is not None and not line.refers_to_store):
         return raw
-    begin = max(text.rfind("\n", 0, offset), text.rfind("\r", 0, offset)) + 1
-    rest = re.sub(r"\A[^\r\n]*(?:\r\n?|\n)?", "", text[begin:])
-    return BOM_UTF8 * raw.startswith(BOM_UTF8) + (text[:begin] + rest).encode(errors="surrogateescape")
+    begin = _find_row_start(text, offset)
+    rest = re.sub(r"\A[^\r\n]*(?:\r\n?|\n)?", lambda row: edit(row[0]), text[begin:])
+    return _encode(text[:begin] + rest, like=raw)
+
+
+def _find_row_start(text: str, offset: int) -> int:
+    start = text.rfind("\n", 0, offset) + 1
+    return max(start, text.rfind("\r", start, offset) + 1)
+
+
+def _decode(raw: bytes) -> str:
+    return raw.removeprefix(BOM_UTF8).decode(errors="surrogateescape")  # a comment may be in Latin-1
+
+
+def _encode(text: str, *, like: bytes) -> bytes:
+    mark = BOM_UTF8 if like.startswith(BOM_UTF8) else b""
+    return mark + text.encode(errors="surrogateescape")
 
 
 def _format_line(name: str, text: str, *, exported: bool) -> str:

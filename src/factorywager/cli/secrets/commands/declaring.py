@@ -15,7 +15,7 @@ from ....project.manifest_file import find_nearest_manifest
 from ....project.permission_keeping import keep_permission
 from ...output import format_sentence
 from ...project import current
-from ..naming import find_declaration, find_declared_variable, find_project, is_typed_as_variable
+from ..naming import find_declaration, find_project, is_typed_as_variable
 
 if TYPE_CHECKING:
     from ....model import Ref, Secret
@@ -89,25 +89,10 @@ class PendingDeclaration(NamedTuple):
             with keep_permission(self.variable, session.settings.profiles):
                 file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
         except FactoryWagerError as error:
-            return [f"Could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}."]
+            session.output.warning(f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}")
+            return []
         note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable} in {file.display_path}."
         return [note, *self._advise_sharing(session)]
-
-    def apply_in_place_of(self, session: Session, old: Ref) -> list[str]:
-        """Like `apply`, for a renamed secret.  The old variable passes on its rules, unless it has a value left."""
-        from ...project.declaration_removal import plan_removal
-        from ..remaining_values import has_any_value
-
-        variable = find_declared_variable(session, old)
-        if self.project is None or variable is None or has_any_value(session, variable):
-            return self.apply(session)
-        try:
-            removal = plan_removal(session, variable, hint="")
-            notes = removal.apply(session)
-        except FactoryWagerError:  # `after_change` says that it is still required
-            return self.apply(session)
-        keys = {key: setting for key, setting in removal.keys.items() if key != "name"}
-        return [*notes, *self._replace(keys={**keys, **self.keys}).apply(session)]
 
     def _advise_sharing(self, session: Session) -> list[str]:
         """In a team project, the note that a new variable has a value only on this machine."""

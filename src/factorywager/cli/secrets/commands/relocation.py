@@ -27,6 +27,7 @@ from ..moving import (
     write_entry_copy,
 )
 from ..naming import (
+    find_declared_variable,
     find_entry,
     find_project,
     format_command_argument,
@@ -286,8 +287,12 @@ def _update_manifest(
     is_same_store = new.operations.name == old.operations.name
     reference = format_reference(new.ref, None if is_same_store else new.operations.name)
     warn_of_referring_files(session, old.ref, instead=reference, includes_imported=False)
-    if pending is not None and pending.project is not None:
-        return pending.apply_in_place_of(session, old.ref)
+    old_variable = find_declared_variable(session, old.ref)
+    new_variable = pending.variable if pending and pending.project else find_declared_variable(session, new.ref)
+    if is_same_store and old_variable and new_variable and old_variable != new_variable:
+        from .renaming import rename_variable
+
+        return rename_variable(session, (old_variable, old.ref), (new_variable, new.ref), pending)
     _warn_of_stale_declarations(session, old, new, reference)
     return [] if pending is None else pending.apply(session)
 

@@ -1,0 +1,70 @@
+"""Remove or rename a variable's comments and references in the imported dotenv files."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from ...errors import FactoryWagerError
+from ...project.dotenv.linking import plan_edit
+from ...project.dotenv.rewriting import remove_link, rename_link
+from ...project.dotenv.values import list_used_variables
+from ...project.location import is_within
+from ...project.manifest.compiled import DEFAULT_PROFILE
+
+if TYPE_CHECKING:
+    from ...project.dotenv.layout import DotenvFile, DotenvLayout
+    from ..session import Session
+
+
+def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:
+    """Remove a variable's lines from the selected profile's files, and return a note for each file."""
+    files = layout.imported if every_profile else _list_selected_files(layout)
+    edited = [
+        file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
+    ]
+    verb = "Would remove" if session.dry_run else "Removed"
+    return [f"{verb} the line of {variable} from {os.path.relpath(file.path)}." for file in edited]
+
+
+def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> list[str]:
+    """Rename a variable in the selected profile's files, and return a note for each file."""
+    files = _list_selected_files(layout)
+    edited = [
+        file for file in files if _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
+    ]
+    verb = "Would rename" if session.dry_run else "Renamed"
+    return [f"{verb} {old} to {new} in {os.path.relpath(file.path)}." for file in edited]
+
+
+def _list_selected_files(layout: DotenvLayout) -> list[DotenvFile]:
+    return [file for file in layout.imported if (file.mode or DEFAULT_PROFILE) == layout.profiles[-1]]
+
+
+def _edit_file(
+    session: Session, layout: DotenvLayout, file: DotenvFile, variable: str, edit: Callable[[bytes], bytes]
+) -> bool:
+    """Take a variable's line out of a file, and return whether it had one."""
+    if variable not in file.text or not is_within(file.real_path, layout.search_root):
+        return False
+    try:
+        change = plan_edit(file, edit)
+        if change is None:
+            return False
+        change.write(dry_run=session.dry_run)
+    except FactoryWagerError as error:
+        session.output.warning(
+            f"could not change the line of {variable} in {os.path.relpath(file.path)}: {error.message}"
+        )
+        return False
+    if file.mode is None:  # a profile inherits the variable
+        _warn_of_uses(session, layout, variable)
+    return True
+
+
+def _warn_of_uses(session: Session, layout: DotenvLayout, variable: str) -> None:
+    for file in layout.imported:
+        for name, line in file.lines.items():
+            if line.form == "value" and variable in list_used_variables(line.text):
+                session.output.warning(f"{name} is still built from {variable}; update {file.format_location(name)}")
