@@ -16,7 +16,7 @@ import pytest
 from harness.terminal import Terminal
 
 from .situations import make_value, write_project
-from .user import User
+from .user import User, parse_environment
 
 pytestmark = pytest.mark.long
 
@@ -395,6 +395,24 @@ def test_a_value_that_the_loader_would_alter_is_named(ann):
     (warning,) = change(ann, "set API_TOKEN", "pa$&word")
     assert "`fw run` will fail" in warning
     assert ann.fw("run -- true").status == 12
+
+
+def test_a_profiles_new_line_turns_the_comment_of_a_tracked_file_into_a_reference(ann):
+    texts = {
+        "package.json": '{"dependencies":{"next":"15"}}',
+        ".env": f"API_TOKEN={OLD}\n",
+        ".env.production": f"OTHER_TOKEN={OTHER}\n",
+    }
+    write_project(ann, ann.home / "shop", texts)
+    ann.do("import .env .env.production")
+    ann.shell("git add -A; git commit -qm Import")
+    assert change(ann, "set API_TOKEN --profile production") == []
+    done = ann.fw("run -- env -0")
+    variables = parse_environment(done.out.decode())
+    assert ("API_TOKEN" in variables, done.err) == (False, "")
+    for file, value in ((".env", OLD), (".env.production", NEW)):
+        (reference,) = re.findall(r"API_TOKEN=\$\{(\w+)\}", (ann.directory / file).read_text())
+        assert variables[reference] == value
 
 
 def test_a_file_that_cannot_be_updated_is_named(ann):

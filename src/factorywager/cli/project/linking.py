@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Mapping
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...model.plurals import join_first
 from ...project.dotenv.hiding import find_hiding_line
-from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links
+from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links, plan_references
+from ...project.outcome import reveal_and_wipe
 
 if TYPE_CHECKING:
     from ...project.dotenv.hiding import HidingLine
@@ -60,9 +62,28 @@ def link_variables(
                 f"Updated {os.path.relpath(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
             )
             has_linked = True
+            if files[0].mode is not None:
+                _relink_base_files(session, resolver, names)
     if has_linked:
         del resolver.dotenv
     return has_linked
+
+
+def _relink_base_files(session: Session, resolver: Resolver, names: Collection[str]) -> None:
+    """Turn the comments of ``.env`` into references, if a loader may now find the variables in a profile's file too."""
+    with closing(resolver.open_profiles(resolver.project.directory, ())) as base:
+        for layout in base.dotenv.layouts:
+            files = {name: layout.find_base_file(name) for name in names if name in layout.table.variables}
+            comments = {name: file for name, file in files.items() if file and file.lines[name].form == "comment"}
+            if not any(layout.find_rivals(name, file) for name, file in comments.items()):
+                continue
+            values = reveal_and_wipe(session.run(base.resolve_all(list(comments), unlock=False)))
+            for change, relinked in plan_references(layout, {name: values.get(name, "") for name in comments}):
+                change.write()
+                session.output.note(
+                    f"Updated {os.path.relpath(change.path)}, so that your dotenv loader chooses the value of "
+                    f"{join_first(relinked, _MAX_NAMES)}. A command without a loader needs `fw run --only NAME`."
+                )
 
 
 def _has_link(resolver: Resolver, name: str) -> bool:

@@ -122,6 +122,20 @@ def plan_links(
         elif os.path.exists(file.path) or any(name in each.lines for each in files):
             ref = Ref(manifest.find_home_service(name), manifest.declarations[name].entry)
             texts.setdefault(file.real_path, {})[name] = format_reference(ref, None)
+    return _plan_replacements(texts)
+
+
+def plan_references(layout: DotenvLayout, stored: Mapping[str, str]) -> list[tuple[ManifestChange, list[str]]]:
+    """Like `plan_links`, for variables with a comment in a base file: those that need a reference now get one."""
+    texts: dict[str, dict[str, str]] = {}
+    for name, value in stored.items():
+        file = layout.find_base_file(name)
+        if file and _is_own(layout, file.path) and choose_form(layout, file, name, value).form == "reference":
+            texts.setdefault(file.real_path, {})[name] = make_reference(name, turbo=TURBO in layout.table.loaders)
+    return _plan_replacements(texts)
+
+
+def _plan_replacements(texts: Mapping[str, Mapping[str, str]]) -> list[tuple[ManifestChange, list[str]]]:
     before = {path: _read_editable(path) for path in texts}
     return [
         (ManifestChange(path, before[path], replace_lines(before[path] or b"", new)), list(new))

@@ -56,7 +56,7 @@ def run(session: Session, options: Options) -> Result[Deleted | DeletedService]:
         raise ArgumentValueError("missing argument: NAME", hint="run `fw delete --help` for usage")
     ref = resolve_for_changing(session, options.name)
     removal = _plan_declaration_removal(session, options.name) if options.undeclare else None
-    warn_of_referring_files(session, ref, includes_imported=removal is None)
+    warn_of_referring_files(session, ref, includes_imported=removal is None and not session.settings.profiles)
     label = label_secret(session, ref)
     if session.may_confirm(ref) and session.run(session.operations.exists(ref)):
         session.confirm(ref, f"Delete {escape_text(label)} from {describe_store(session.store)}?")
