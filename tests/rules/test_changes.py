@@ -229,15 +229,15 @@ def test_a_url_that_godotenv_cannot_build_is_named(ann):
     assert "godotenv builds DB_URL without" in warning
 
 
-def test_a_profiles_line_that_is_switched_off_is_named_once(ann):
+def test_a_profiles_line_that_is_switched_off_is_named(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     file = ann.directory / ".env.production"
     file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
-    assert "API_TOKEN is commented out in .env.production" in start_app(ann, "--profile", "production")[1]
-    assert start_app(ann, "--profile", "production")[1] == ""
+    for _ in range(2):
+        assert "API_TOKEN is commented out in .env.production" in start_app(ann, "--profile", "production")[1]
 
 
-def test_a_job_at_the_root_of_a_monorepo_gets_the_stored_value_for_a_sample(ann):
+def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     texts = {
         ".gitignore": ".env\n",
         "package.json": '{"workspaces": ["apps/*"]}',
@@ -397,7 +397,7 @@ def test_a_value_that_the_loader_would_alter_is_named(ann):
     assert ann.fw("run -- true").status == 12
 
 
-def test_a_profiles_new_line_turns_the_comment_of_a_tracked_file_into_a_reference(ann):
+def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
     texts = {
         "package.json": '{"dependencies":{"next":"15"}}',
         ".env": f"API_TOKEN={OLD}\n",

@@ -88,9 +88,18 @@ def work_on_branch(project, person, environment):
 
 
 def visit_old_branch(project, person, _environment):
-    """It may be older than the import."""
+    """It may be older than the import, but has today's team file.
+
+    An older team file has the older values, as the team guide says, while the twin's ``.env`` does not follow branches.
+    """
     project.publish(person)
-    count = int(person.shell("git rev-list --count main"))
+    team_commit = person.shell("git log -1 --format=%H -- factorywager.team").strip()
+    if team_commit:
+        count = int(person.shell(f"git rev-list --count {team_commit}..main")) + 1
+    else:
+        count = int(person.shell("git rev-list --count main"))
+    if count == 1:
+        return
     with project.step("switch to an old branch"):
         person.shell(f"git switch -qC old main~{project.random.randrange(1, count)}")
         project.compare(person, DEVELOPMENT)

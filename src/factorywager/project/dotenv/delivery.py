@@ -341,10 +341,10 @@ class DotenvDelivery:
 
         for warning in filter(None, (describe_broken_uses(layout, name) for name in names)):
             self._request.warn(warning)
-        hidden = yield from find_hidden_values(resolver, filter(is_wanted, names), ("sample", "unlinked"))
-        hidden += yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ["disabled"])
-        for line in hidden:
+        for line in (yield from find_hidden_values(resolver, filter(is_wanted, names), ("sample", "unlinked"))):
             self._mention(line.warning)
+        for line in (yield from find_hidden_values(resolver, filter(is_wanted, switched_off), ["disabled"])):
+            self._request.warn(line.warning)
 
     def _deliver_undeclared(
         self, resolver: Resolver, layout: DotenvLayout, plain: dict[str, str]
