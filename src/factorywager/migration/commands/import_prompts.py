@@ -28,6 +28,8 @@ def ask_to_move(session: Session, batch: ImportBatch) -> frozenset[str] | None:
     proposed = {
         move.found.key: describe_kind(move.reason) for plan in batch.plans for move in plan.moves if move.is_new
     }
+    if not proposed and any(plan.waiting for plan in batch.plans):
+        return None if confirm_step(session, "Set up the project, so that `fw set` can add them?") else frozenset()
     while proposed:
         question = f"Move {'it' if len(proposed) == 1 else 'them'} to {describe_current_store(session)}? [Y/n/choose]"
         answer = session.prompts.line(question, "").strip().lower()

@@ -87,6 +87,7 @@ class ImportReport:
         self._gathered = gathered
         self._is_answered = is_answered
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
+        self._waiting_plans = [plan for plan in batch.plans if plan.waiting]
         is_explicit = bool(getattr(options, "files", ()))
         left = [
             each
@@ -111,6 +112,10 @@ class ImportReport:
             staying = f" ({format_count(settings, 'setting')} will stay)" if settings else ""
             self._session.output.note(f"Found {format_count(len(self._moved), 'secret')} in {files}{staying}:")
             self._session.output.note(f"  {join_names(move.found.key for move in self._moved)}")
+        for plan in self._waiting_plans:
+            files = join_names(each.file.display_path for each in plan.waiting)
+            self._session.output.note(f"Found only empty or sample values for the secrets in {files}:")
+            self._session.output.note(f"  {join_names(each.name for each in plan.waiting)}")
         for text in self._describe_samples():
             self._session.output.note(text)
         for text in dict.fromkeys([*self._describe_leftovers(), *self._describe_new_tables()]):
@@ -221,6 +226,9 @@ class ImportReport:
                 f"{'Would update' if dry_run else 'Updated'} the lines for {join_names(updated)} to suit your "
                 f"dotenv loader."
             )
+        if self._waiting_plans:
+            files = join_names(each.file.display_path for plan in self._waiting_plans for each in plan.waiting)
+            yield f"No secrets to move in {files} yet. {'Would set' if dry_run else 'Set'} up the project for `fw set`."
         if not batch.jobs:
             files = join_names(file.display_path for file in self._gathered.files)
             is_left = self._is_answered or any(each.secret_reason and not each.example for each in self._left)
@@ -234,8 +242,6 @@ class ImportReport:
                 each.name for each in self._left if each.is_committed and each.skip_reason == COMMITTED_SKIP_REASON
             ]:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
-            if batch.root.manifest_file is None and self._list_samples():
-                yield "Start your app as before, without `fw run`. Import again after you add a secret."
         elif batch.manifests:
             paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
             subject = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
@@ -261,7 +267,11 @@ class ImportReport:
             yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
         if batch.jobs and not dry_run:
             folder = os.path.relpath(batch.root.folder)
-            apps = [plan.target.folder for plan in batch.plans if plan.moves]
+            for plan in self._waiting_plans:
+                app = "" if plan.target.folder == os.path.realpath(os.curdir) else os.path.relpath(plan.target.folder)
+                command = f"fw set NAME{self._session.store_option}"
+                yield f"Add a secret:        {chain_commands(command, directory=app and quote_argument(app))}"
+            apps = [plan.target.folder for plan in batch.plans if plan.moves or plan.waiting]
             start = find_start_command(batch.root.folder)
             if len(apps) == 1 and (app_command := find_start_command(apps[0])) is not None:
                 folder, start = os.path.relpath(apps[0]), app_command
@@ -303,6 +313,7 @@ class ImportReport:
             entries=[
                 describe_step(job_progress, step, reasons.get((id(step.source), step.found.key)), dry_run=self._dry_run)
                 for job_progress, step in steps
+                if step.name  # a line that waits for a secret has no entry
             ],
             left=[
                 {

@@ -22,7 +22,7 @@ from ..selection import ChosenValue
 from ..transaction import MigrationProgress
 from .finding import can_manifest_cover, find_repository_root, is_active_dotenv
 from .manifests import draft_manifest
-from .planning import FolderPlan, ImportContext, plan_folder
+from .planning import FolderPlan, ImportContext, SecretMove, plan_folder
 from .verifying import check_contents, check_delivery
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ def plan_batch(
         plan = yield from plan_folder(context, target, files, shared_names)
         check_contents(plan)
         plans.append(plan)
-    active = [plan for plan in plans if plan.moves]
+    active = [plan for plan in plans if plan.moves or plan.waiting]
     members = [plan.target.folder for plan in active if plan.target is not root]
     members = [folder for folder in members if can_manifest_cover(root.folder, folder)]
     root_plan = next((plan for plan in active if plan.target is root), None)
@@ -101,7 +101,7 @@ def _make_jobs(
         target = plan.target
         changing = [move for move in plan.moves if move.replacement]
         if not changing and (target.folder in unwritten or root.folder in unwritten):
-            changing = [plan.moves[0]]  # only a manifest changes, and that needs a journal too
+            changing = [_pick_unchanged_line(plan)]  # only a manifest changes, and that needs a journal too
         for mode in dict.fromkeys(move.file.mode for move in changing):
             moves = [move for move in changing if move.file.mode == mode]
             side_files = [unwritten.pop(folder) for folder in (root.folder, target.folder) if folder in unwritten]
@@ -127,6 +127,13 @@ def _make_jobs(
                 )
             )
     return jobs
+
+
+def _pick_unchanged_line(plan: FolderPlan) -> SecretMove:
+    """A line that ties a journal to its file.  One that waits for a secret has no entry."""
+    if plan.moves:
+        return plan.moves[0]
+    return SecretMove(plan.waiting[0].file, plan.waiting[0].found, "", "", "", is_new=False)
 
 
 def run_batch(

@@ -6,12 +6,13 @@ from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...detection.heuristics import Appearance
+from ...detection.names import classify_name
 from ...formats import sops
 from ...formats.classification import PLACEHOLDER, rate_randomness
 from ...model.op_references import OP_UNRESOLVED, has_op_reference
 from ...model.reference import is_reference
 from ...project.dotenv.committed_examples import may_be_real
-from ...project.dotenv.file_names import LOCAL_SUFFIX
+from ...project.dotenv.file_names import LOCAL_SUFFIX, is_example
 from ...project.dotenv.lines import index_lines
 from ...project.dotenv.values import is_sample
 from ...system.files.reading import decode_file_text
@@ -106,6 +107,22 @@ def list_candidates(
         candidate = each._replace(skip_reason=COMMITTED_SKIP_REASON, must_stay=True) if is_default else each
         candidates.append(candidate._replace(is_wanted=_is_wanted(candidate, selection)))
     return candidates
+
+
+def list_waiting_lines(skipped: Sequence[ImportCandidate], selection: ImportSelection) -> list[ImportCandidate]:
+    """The user's own lines that have only a sample or nothing in place of a secret; none if a real secret stays."""
+    own = [each for each in skipped if each.file.is_selected and not each.is_committed]
+    if selection.only is not None or any(each.secret_reason and each.example is None for each in own):
+        return []
+    return [each for each in own if each.name not in selection.without and _is_waiting(each)]
+
+
+def _is_waiting(candidate: ImportCandidate) -> bool:
+    file = candidate.file
+    if file.mode is not None or file.source.is_encrypted or is_example(file.path):
+        return False
+    is_blank = not candidate.found.value or candidate.skip_reason in (PLACEHOLDER, "empty")
+    return candidate.is_public_sample or (is_blank and classify_name(candidate.name, "") is True)
 
 
 def classify_files(

@@ -44,7 +44,7 @@ def draft_manifest(
 
     def edit(text: str, table_path: tuple[str, ...]) -> str:
         text = set_keys(text, (*table_path, "project"), project)
-        return _add_secrets(text, table_path, plan) if plan is not None and plan.moves else text
+        return _add_secrets(text, table_path, plan) if plan is not None else text
 
     return _edit_manifest(target, edit)
 

@@ -20,7 +20,7 @@ from ...project.dotenv.rewriting import replace_lines
 from ...project.dotenv.values import DotenvExpander, collect_dependencies, unquote_template
 from ...project.location import is_within
 from ..plan import read_value_to_store
-from .choosing import ImportCandidate, ImportSelection, list_candidates
+from .choosing import ImportCandidate, ImportSelection, list_candidates, list_waiting_lines
 from .entry_names import UNREAD_VALUE, EntryNamer
 from .obstacles import find_reason_to_stay
 from .reading import DOCKER_LOADER, ImportFile, list_dependents
@@ -78,6 +78,7 @@ class FolderPlan(NamedTuple):
         contents: the files' new bytes, by real path.
         replaceable_entries: entries whose value goes to another entry, so that they may be overwritten.
         cautions: the variables that will behave differently, by a clause that says how.
+        waiting: the lines for which a folder without secrets gets its first manifest, so that `set` reaches the app.
     """
 
     target: ImportTarget
@@ -89,6 +90,7 @@ class FolderPlan(NamedTuple):
     contents: Mapping[str, bytes]
     replaceable_entries: frozenset[str]
     cautions: Mapping[str, Sequence[str]]
+    waiting: Sequence[ImportCandidate]
 
     def __repr__(self) -> str:
         return f"FolderPlan({self.target.folder!r}, {len(self.moves)} secrets)"
@@ -223,6 +225,9 @@ class _FolderPlanner:
         others = list(dict.fromkeys([*others, *self._list_missed_mode_files(layout)]))
         # the manifest is shared, so it names a file outside of the repository only if a reference needs that
         used = {move.file.path for move in moves if move.is_reference or is_within(move.file.path, self._context.top)}
+        needs_setup = not moves and self._target.manifest_file is None
+        waiting = list_waiting_lines(self._left, self._context.selection) if needs_setup else []
+        used.update(each.file.path for each in waiting)
         table = self._table._replace(
             files=[
                 each
@@ -233,7 +238,16 @@ class _FolderPlanner:
         )
         replaces = frozenset(self._replaces)
         return FolderPlan(
-            self._target, self._files, table, moves, self._left, built, self._contents, replaces, self._cautions
+            self._target,
+            self._files,
+            table,
+            moves,
+            self._left,
+            built,
+            self._contents,
+            replaces,
+            self._cautions,
+            waiting,
         )
 
     def _list_missed_mode_files(self, layout: DotenvLayout) -> list[str]:
