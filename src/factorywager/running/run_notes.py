@@ -25,6 +25,8 @@ def warn_of_no_values(output: Output, project: Project | None) -> None:
     A person who types `run` gets the note each time, and a program that starts others through it once per directory.
     A project with a dotenv file works as it is, and may have nothing to import, so its note comes only once.
     """
+    if project is not None and _awaits_first_secret(project):
+        return
     text = _explain_no_values(project)
     has_file = project is None and not has_broker_address() and any(map(os.path.isfile, _DOTENV_FILES))
     if (is_started_at_terminal() and not has_file) or is_new_notice(
@@ -34,6 +36,12 @@ def warn_of_no_values(output: Output, project: Project | None) -> None:
 
 
 _APP_DOTENV_GLOBS: Final = ("*/.env", "*/.env.local", "apps/*/.env", "apps/*/.env.local", "packages/*/.env")
+
+
+def _awaits_first_secret(project: Project) -> bool:
+    """Whether `import` has set the project or its apps up without secrets, so that nothing is missing."""
+    manifest = project.manifest
+    return bool(manifest.dotenvs or manifest.members) and not manifest.declarations
 
 
 def _explain_no_values(project: Project | None) -> str:

@@ -228,7 +228,7 @@ class ImportReport:
             )
         if self._waiting_plans:
             files = join_names(each.file.display_path for plan in self._waiting_plans for each in plan.waiting)
-            yield f"No secrets to move in {files} yet. {'Would set' if dry_run else 'Set'} up the project for `fw set`."
+            yield f"No secrets to move in {files} yet. The project {'would be' if dry_run else 'is now'} set up."
         if not batch.jobs:
             files = join_names(file.display_path for file in self._gathered.files)
             is_left = self._is_answered or any(each.secret_reason and not each.example for each in self._left)

@@ -1,0 +1,128 @@
+"""After `cp .env.example .env`, `import` has nothing to move, and still prepares the project for `set`.
+
+The app is the real python-dotenv.
+"""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from .situations import write_project
+from .test_changes import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
+from .user import User
+
+pytestmark = pytest.mark.long
+
+EXAMPLE = "DB_PASSWORD=minioadmin\nOPENAI_API_KEY=\nPORT=8000\n"
+
+
+@pytest.fixture
+def ann(tmp_path):
+    return User(tmp_path / "ann")
+
+
+def make_app(text=EXAMPLE, loader="load_dotenv", folder=""):
+    texts = {"requirements.txt": "python-dotenv\n", "app.py": APPS[loader], ".env.example": EXAMPLE, ".env": text}
+    return {folder + name: content for name, content in texts.items()}
+
+
+def commit_shop(user, texts):
+    write_project(user, user.home / "shop", {".gitignore": ".env\n", **texts})
+    user.shell("git add -A; git commit -qm Start")
+
+
+def read_files(user):
+    """The project's files, and the records of its folders."""
+    paths = [path for path in user.directory.rglob("*") if path.is_file() and ".git" not in path.parts]
+    return {path: path.read_bytes() for path in (*paths, *user.home.rglob("service"))}
+
+
+@each_loader
+def test_set_reaches_the_app_and_a_teammate(ann, loader):
+    commit_shop(ann, make_app(loader=loader))
+    assert "fw set NAME" in ann.do("import")
+    assert "Nothing was changed" in ann.do("import")
+    assert start_app(ann)[1] == ""
+    ann.do("check")
+    assert change(ann, "set OPENAI_API_KEY") == []
+    values, warnings = start_app(ann)
+    assert (values["OPENAI_API_KEY"], values["DB_PASSWORD"], warnings) == (NEW, "minioadmin", "")
+    assert "warning" not in ann.fw("check").err
+
+    ann.shell("git add -A; git commit -qm Import")
+    bob = User(ann.home.parent / "bob")
+    bob.shell(f"git clone -q {ann.directory} shop")
+    bob.directory = bob.home / "shop"
+    bob.do("set OPENAI_API_KEY", OLD)
+    bob.do("setup")
+    values, warnings = start_app(bob)
+    assert (values["OPENAI_API_KEY"], values["PORT"], warnings) == (OLD, "8000", "")
+
+
+@pytest.mark.parametrize(
+    ("text", "options", "is_set_up"),
+    [
+        ("DB_PASSWORD=minioadmin\n", "", True),
+        ("MAIL_TOKEN=\r\n", "", True),
+        ("MAIL_TOKEN=your-key-here", "", True),
+        ("PORT=8000\nLOG_LEVEL=\n", "", False),
+        ("MAIL_TOKEN=\n", "--except MAIL_TOKEN", False),
+        (f"MAIL_TOKEN=\nAPI_TOKEN={OLD}\n", "--except API_TOKEN", False),
+    ],
+)
+def test_only_a_waiting_line_sets_the_project_up(ann, text, options, is_set_up):
+    commit_shop(ann, make_app(text))
+    assert json.loads(ann.do(f"import --json {options}"))["entries"] == []
+    assert (ann.directory / "factorywager.toml").exists() is is_set_up
+    assert (ann.directory / ".env").read_bytes() == text.encode()
+
+
+@pytest.mark.parametrize("undo", ["--undo", "--undo --all"])
+def test_a_dry_run_and_an_undo_leave_nothing(ann, undo):
+    commit_shop(ann, make_app())
+    before = read_files(ann)
+    assert "Would write factorywager.toml" in ann.do("import --dry-run")
+    assert read_files(ann) == before
+    ann.do("import")
+    ann.do(f"import {undo}")
+    assert read_files(ann) == before
+
+
+@each_loader
+@pytest.mark.parametrize("steps", [["--undo --all"], ["--undo", "--undo --all"]])
+def test_leaving_writes_a_later_secret_back(ann, loader, steps):
+    commit_shop(ann, make_app(loader=loader))
+    ann.do("import")
+    ann.do("set OPENAI_API_KEY", NEW)
+    for step in steps:
+        ann.do(f"import {step}")
+    assert (ann.directory / ".env").read_text() == EXAMPLE.replace("KEY=", f"KEY={NEW}")
+
+
+@pytest.mark.parametrize(("answer", "is_set_up"), [("", True), ("n", False)])
+def test_a_terminal_is_asked_first(ann, answer, is_set_up):
+    commit_shop(ann, make_app())
+    answer_at_terminal(ann, "import", "[Y/n]", answer)
+    assert (ann.directory / "factorywager.toml").exists() is is_set_up
+
+
+@pytest.mark.parametrize("api_text", [EXAMPLE, f"OPENAI_API_KEY={OLD}\n"])
+def test_each_app_of_a_monorepo_is_set_up(ann, api_text):
+    commit_shop(ann, make_app(api_text, folder="apps/api/") | make_app(folder="apps/web/"))
+    before = read_files(ann)
+    ann.do("import")
+    ann.do("import --undo")
+    assert read_files(ann) == before
+    assert "cd apps/web && fw set NAME" in ann.do("import")
+    assert "Nothing was changed" in ann.do("import")
+    ann.do("check")
+    assert ann.fw("run -- true").err == ""
+    root = ann.directory
+    ann.directory = root / "apps/web"
+    assert change(ann, "set OPENAI_API_KEY") == []
+    values, warnings = start_app(ann)
+    assert (values["OPENAI_API_KEY"], warnings) == (NEW, "")
+    ann.directory = root / "apps/api"
+    assert start_app(ann)[0]["OPENAI_API_KEY"] == (OLD if OLD in api_text else "")
