@@ -51,7 +51,8 @@ def test_only_moves_a_secret_that_another_file_keeps_in_place(command: CommandLi
 
 
 def test_nothing_is_written_if_nothing_moves(command: CommandLine) -> None:
-    assert "Nothing was changed" in import_files(command, {".env": _SETTINGS, ".env.example": "API_KEY=\n"})
+    settings = _SETTINGS.replace("OAUTH_CLIENT_SECRET", "OAUTH_SCOPE")
+    assert "Nothing was changed" in import_files(command, {".env": settings, ".env.example": "API_KEY=\n"})
     assert sorted(path.name for path in command.directory.iterdir()) == [".env", ".env.example"]
     assert json.loads(command("migrate", "--list", "--json").out)["migrations"] == []
 
