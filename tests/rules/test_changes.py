@@ -331,6 +331,27 @@ def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):
 
 
 @each_loader
+def test_a_script_may_still_declare_and_remove_after_moving(ann, loader):
+    import_shop(ann, loader)
+    for line in (
+        "secret move API_TOKEN NEW_TOKEN",
+        "project add NEW_TOKEN --about Mailgun",
+        "project remove API_TOKEN",
+    ):
+        ann.do(line)
+    assert start_app(ann)[0]["NEW_TOKEN"] == OLD
+    assert "Mailgun" in ann.do("project explain NEW_TOKEN")
+    assert ann.fw("project add NEW_TOKEN").status == 12
+
+
+def test_moving_at_a_terminal_removes_the_old_declaration(ann):
+    import_shop(ann)
+    answer_at_terminal(ann, "secret move API_TOKEN NEW_TOKEN", "Add NEW_TOKEN to the manifest", "")
+    assert "API_TOKEN" not in (ann.directory / "factorywager.toml").read_text()
+    assert start_app(ann)[0]["NEW_TOKEN"] == OLD
+
+
+@each_loader
 def test_moving_keeps_a_line_switched_off(ann, loader):
     file = import_shop(ann, loader)
     file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))

@@ -16,7 +16,7 @@ from ..system.files.private import check_can_make_directory, make_private_direct
 from ..system.files.reading import FileKind
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
-from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list
+from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, set_keys
 
 _KIND: Final = FileKind(
     "a manifest",
@@ -177,6 +177,13 @@ class ManifestFile(NamedTuple):
         except UneditableManifestError as error:
             hint = f"declare {variable} manually, and add it to `variables` under [dotenv]"
             raise ConflictError(f"{self.display_path}: {error}", hint=hint) from None
+
+    def plan_keys(self, variable: str, keys: Mapping[str, Any]) -> ManifestChange:
+        """The change that sets keys of an existing declaration; raises as `plan_declarations`."""
+        try:
+            return self.plan_change(set_keys(self.text, (*self.parent_tables, "secrets", variable), keys))
+        except UneditableManifestError as error:
+            raise ConflictError(f"{self.display_path}: {error}", hint=f"edit [secrets.{variable}] manually") from None
 
     def plan_request_rule(self, variable: str, request: str, position: str = "") -> ManifestChange:
         """The change that lets one more request carry a variable's value.

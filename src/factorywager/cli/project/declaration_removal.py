@@ -45,22 +45,20 @@ class DeclarationRemoval(NamedTuple):
 
 
 def require_only_in(session: Session, variable: str, profiles: Sequence[str]) -> str:
-    """Let the other profiles do without a variable, and return a note.
+    """Let all other profiles do without a variable, and return a note.
 
     Raises:
         ConflictError: the manifest cannot be edited.
     """
-    from ...project.manifest.writing import UneditableManifestError, set_keys
     from ...project.permission_keeping import keep_permission
 
     file = _find_declaring_file(_read_manifests(session), variable, hint="")
-    try:
-        text = set_keys(file.text, (*file.parent_tables, "secrets", variable), {"required": list(profiles)})
-    except UneditableManifestError as error:
-        raise ConflictError(f"{file.display_path}: {error}") from None
     with keep_permission(variable, session.settings.profiles):
-        file.plan_change(text).write(dry_run=session.dry_run)
-    return f"{variable} {'would stay' if session.dry_run else 'stays'} declared for {', '.join(profiles)}."
+        file.plan_keys(variable, {"required": list(profiles) or False}).write(dry_run=session.dry_run)
+    stays = f"{variable} {'would stay' if session.dry_run else 'stays'} declared"
+    if profiles:
+        return f"{stays} for {', '.join(profiles)}."
+    return f"{stays} as optional. To remove it, run `fw project remove {variable}`."
 
 
 def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRemoval:

@@ -1,8 +1,9 @@
 """Declare a variable in the nearest `factorywager.toml`.
 
 The rest of the file is left unchanged, and no value is stored: use `fw setup` or `fw set` for that. The command fails
-if the variable is already declared in this manifest or in a parent directory's. To change an existing declaration,
-edit its `[secrets.NAME]` table. To remove one, use `fw project remove`.
+if the variable is already declared in this manifest or in a parent directory's, unless it has a stored value and no
+rules yet, as after `fw set`. To change an existing declaration, edit its `[secrets.NAME]` table. To remove one, use
+`fw project remove`.
 """
 
 from __future__ import annotations
@@ -91,18 +92,21 @@ def run(session: Session, options: Options) -> Result[Declared]:
     project = current.project(session)
     file = find_nearest_manifest(os.path.realpath(os.curdir), project.root)
     existing = project.manifest.declarations.get(options.name)
-    if existing is not None or options.name in _read_own_declarations(file):
+    own_keys = _read_own_declarations(file).get(options.name)
+    is_implied = existing is not None and own_keys == {} and _has_stored_value(session, options.name)
+    if (existing is not None or own_keys is not None) and not is_implied:
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
     for similar in (
         name
         for name in project.manifest.declarations
-        if variable_to_entry_name(name) == variable_to_entry_name(options.name)
+        if variable_to_entry_name(name) == variable_to_entry_name(options.name) and name != options.name
     ):
         session.output.warning(
             f"{similar} is declared too; the two are separate variables, and each needs its own value"
         )
-    change = file.plan_declarations({options.name: options.to_declaration()})
+    keys = options.to_declaration()
+    change = file.plan_keys(options.name, keys) if is_implied else file.plan_declarations({options.name: keys})
     change.write(dry_run=options.dry_run)
     tree = parse_manifest(change.after, file.display_path)
     assert isinstance(tree, ManifestTree)  # `plan_declarations` has read it again
@@ -117,6 +121,14 @@ def run(session: Session, options: Options) -> Result[Declared]:
         },
         note=f"{'Would declare' if options.dry_run else 'Declared'} {options.name} in {file.display_path}:{line}.",
     )
+
+
+def _has_stored_value(session: Session, variable: str) -> bool:
+    """A command that stores a value may have declared it, which a script for an earlier release does not expect."""
+    from ....project.inventory import take_inventory
+
+    inventory = session.run(take_inventory(current.resolver(session), [variable], everywhere=False))
+    return any(place.ref is not None for place in inventory.places)
 
 
 def _read_own_declarations(file: ManifestFile) -> Any:

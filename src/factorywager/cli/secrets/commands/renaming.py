@@ -44,7 +44,12 @@ def rename_variable(
         with suppress(FactoryWagerError):  # `after_change` says that it is still required
             if not places:
                 removal = plan_removal(session, variable, hint="")
-                notes += removal.apply(session)
+                # A script for an earlier release goes on to remove the declaration itself.
+                notes += (
+                    removal.apply(session)
+                    if session.can_prompt_at_terminal
+                    else [require_only_in(session, variable, ())]
+                )
                 rules = {key: setting for key, setting in removal.keys.items() if key != "name"}
                 pending = pending and pending._replace(keys={**rules, **pending.keys})
             elif DEFAULT_PROFILE not in profiles:
