@@ -79,6 +79,7 @@ def _check_store(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> N
             variables = _map_variables(project, written) | _map_unread_variables(session, project, written)
             check_written(session, project, variables, is_named=_has_named_secrets(session))
             _warn_of_apps(session, written)
+            _warn_of_app_lines(session, project, variables)
             if session.command == "vault restore":
                 _warn_of_undeclared(session, project, set(written) - set(variables.values()))
         if deleted:
@@ -144,4 +145,21 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
     for variable in filter(None, (naming.find_variable(session, ref) for ref in refs)):
         apps = [os.path.relpath(app.directory) for app in naming.list_apps_declaring(session, variable)]
         if apps:
-            session.output.warning(f"{variable} keeps its own value in {', '.join(apps)}; to change it, run this there")
+            session.output.warning(
+                f"{variable} keeps its own value in {', '.join(apps)} when you use `fw run` there; to change it, "
+                "run this there"
+            )
+
+
+def _warn_of_app_lines(session: Session, project: Project, variables: Collection[str]) -> None:
+    """In a monorepo, name the apps' lines with typed values, which win over the shared ones."""
+    if not project.manifest.members:
+        return
+    from ...project.dotenv.hiding import find_hidden_values
+
+    with closing(current.create_resolver(session, project)) as resolver:
+        for member in resolver.open_members():
+            with closing(member):
+                shared = [name for name in variables if name not in member.manifest.dotenvs[-1].variables]
+                for line in session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared))):
+                    session.output.warning(line.warning)

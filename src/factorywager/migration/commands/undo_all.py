@@ -161,6 +161,7 @@ def _add_remaining(
     report.invalid_manifests = [path for path in unloaded if os.path.exists(path)]
     report.lost = planner.lost
     report.commented = planner.commented
+    report.unshared = planner.unshared
     if cleanup.keeps_manifests:
         report.manifests = [folder for folder in checkout.own_folders if checkout.projects.get(folder) is not None]
 

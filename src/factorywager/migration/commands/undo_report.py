@@ -48,6 +48,7 @@ class UndoReport:
         self.writes: list[WriteBack] = []
         self.manifests: Sequence[str] = ()
         self.commented: dict[str, list[str]] = {}
+        self.unshared: Mapping[str, Sequence[str]] = {}
         self.invalid_manifests: Sequence[str] = ()
         self.outdated: Sequence[str] = ()
         self.lost: Mapping[str, Sequence[str]] = {}
@@ -208,6 +209,8 @@ class UndoReport:
                 f"Do not load {os.path.relpath(write.file.path)} with `source`: a shell would misread "
                 f"{_join(write.shell_unsafe)}, and no quoting suits both it and your dotenv loader."
             )
+        for name, apps in self.unshared.items():
+            yield f"Without `fw run`, {name} is not passed to {_join(apps)}. Copy its line to each app that needs it."
         for file, names in self.commented.items():
             yield (
                 f"You have replaced or commented out {_join(names)} in {file}, so the imported value "

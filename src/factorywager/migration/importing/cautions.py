@@ -15,7 +15,7 @@ from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import find_literal_readers, list_needing_preload
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
-from ...project.location import is_within
+from ...project.location import get_current_directory, is_within
 from .reading import DOCKER_LOADER
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iter
             yield from _check_file(file, moves, layout)
             yield from _check_modes(file, moves, layout, survey)
     yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered_value for move in plan.moves})
-    yield from list_setter_warnings(layout)
+    yield from list_setter_warnings(layout, names)
     if references and layout.loaders:
         literal = find_literal_readers(layout.loaders)
         loader = next((each for each in (*literal, *layout.loaders) if each.name != "compose"), layout.loaders[0])
@@ -171,7 +171,9 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
             f"too{suffix}"
         )
     if file.mode is not None and not all(move.is_reference for move in moves):
-        yield f"to use the secrets from {file.display_path}, start your app with `fw run --profile {file.mode}`"
+        folder = layout.table.directory
+        place = "" if is_within(get_current_directory(), folder) else f" in {os.path.relpath(folder)}"
+        yield f"to use the secrets from {file.display_path}, start your app with `fw run --profile {file.mode}`{place}"
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
         if disputed := [name for name, remark in remarks if re.search("Node|Bun|docker compose", remark)]:

@@ -32,7 +32,9 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                     hidden = yield from find_hidden_values(each, layout.table.variables)
                     warnings += [line.warning for line in hidden]
                 warnings += yield from list_plaintext_warnings(layout)
-                warnings += list_setter_warnings(layout)
+                governing = each.dotenv.layout_by_variable
+                governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]
+                warnings += list_setter_warnings(layout, governed)
                 warnings += list_reader_warnings(layout, survey(layout.search_root))
         finally:
             if each is not resolver:

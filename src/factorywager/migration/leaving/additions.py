@@ -55,6 +55,9 @@ class AdditionFinder:
         files: the dotenv files as they are now, by path.
         line_values: by path and variable, the values of their placeholders.
         elsewhere: the entries that belong into files of other formats.
+
+    Attributes:
+        inherited: by variable, the folders of the apps that get it from `run`, and will not have it in their own files.
     """
 
     def __init__(
@@ -65,6 +68,7 @@ class AdditionFinder:
         line_values: Mapping[str, Mapping[str, Secret | str]],
         elsewhere: Container[Ref],
     ) -> None:
+        self.inherited: dict[str, list[str]] = {}
         self._operations = operations
         self._values = values
         self._files = files
@@ -94,6 +98,8 @@ class AdditionFinder:
             if name in linked or Ref(manifest.find_home_service(name), declaration.entry) in self._elsewhere:
                 continue
             if value == (yield from self._read_inherited(resolver, profile, name)):
+                if profile == DEFAULT_PROFILE:
+                    self.inherited.setdefault(name, []).append(os.path.relpath(project.directory))
                 continue
             layout = resolver.dotenv.layout_by_variable.get(name)
             if layout is not None and isinstance(value, Secret) and _is_left_to_other_file(layout, profile, name):
@@ -103,8 +109,7 @@ class AdditionFinder:
             usable = [path for path in paths if path not in tracked] or paths
             with_line = [path for path in usable if name in self._list_variables(path)]
             path = (with_line or [path for path in usable if path in self._files] or usable)[0]
-            line = None if layout is None else layout.find_line(name)
-            may_replace = layout is not None and line is not None and is_sample(layout, line)
+            may_replace = layout is not None and _has_sample(resolver.dotenv.layouts[-1], name)
             obstacle = _find_obstacle(project, profile, path, tracked)
             additions.append(Addition(path, name, obstacle or value, project, bool(declaration.expand), may_replace))
         return additions
@@ -128,6 +133,9 @@ class AdditionFinder:
                 return base_value
         if layout is None or layout.table.directory == folder:
             return None
+        line = layout.find_base_line(name)
+        if (line is None or line.form != "reference") and _has_sample(resolver.dotenv.layouts[-1], name):
+            return None  # the plain variable has replaced the app's line, which would now hide it
         with closing(resolver.open_directory(layout.table.directory, None)) as parent:
             parent_profile = profile if profile in parent.project.profiles else DEFAULT_PROFILE
             return (yield from self._read_delivered(parent, parent_profile)).get(name)
@@ -157,6 +165,11 @@ class AdditionFinder:
             if not self._line_values.get(path) and (yield from is_tracked(path, Deadline(self._operations.timeout))):
                 tracked.append(path)
         return tracked
+
+
+def _has_sample(layout: DotenvLayout, name: str) -> bool:
+    line = layout.find_line(name)
+    return line is not None and is_sample(layout, line)
 
 
 def _is_left_to_other_file(layout: DotenvLayout, profile: str, name: str) -> bool:

@@ -51,6 +51,7 @@ class LeavingPlanner:
         writes: one for each file, even if it stays as it is. A file comes before those that it inherits from.
         lost: by path, the settings that a file had at the import, and has no more.
         commented: by relative path, the variables that are switched off, and get their values back as comments.
+        unshared: by variable, the apps that will not have a shared secret that was added after the import.
         failed: the entries of the variables that have no line, and cannot get one.
     """
 
@@ -67,6 +68,7 @@ class LeavingPlanner:
         self.writes: list[WriteBack] = []
         self.lost: dict[str, list[str]] = {}
         self.commented: dict[str, list[str]] = {}
+        self.unshared: dict[str, list[str]] = {}
         self.failed: set[Ref] = set()
         self._operations = operations
         self._checkout = checkout
@@ -279,6 +281,8 @@ class LeavingPlanner:
         for project in self._list_projects():
             if self._service is None or self._service in project.manifest.services:
                 additions += yield from finder.find_additions(project)
+        imported = {entry.key for each in self._imports for entry in each.entries.values()}
+        self.unshared = {name: apps for name, apps in finder.inherited.items() if name not in imported}
         return additions
 
     def _list_projects(self) -> list[Project]:

@@ -106,10 +106,10 @@ def find_files_with_defaults(folder: str, names: Collection[str], imported: Coll
     return sorted(set(_search_by_name(folder, names, imported).values()))
 
 
-def list_setter_warnings(layout: DotenvLayout) -> list[str]:
-    """A warning for each file whose value may lose to a stored secret under `run`.  This walks the folder."""
+def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[str]:
+    """A warning for each file whose value may lose to one of these secrets under `run`.  This walks the folder."""
     directory, loaders = layout.table.directory, layout.loaders
-    lines = {name: line for name in layout.table.variables if (line := layout.find_base_line(name))}
+    lines = {name: line for name in names if (line := layout.find_base_line(name))}
     lines = {name: line for name, line in lines.items() if line.refers_to_store and not layout.is_set_by_profile(name)}
     can_refer = bool(loaders) and find_reference_obstacle(loaders, "", has_plain=False) is None
     imported = [*map(layout.resolve_path, layout.table.files)]
@@ -127,7 +127,7 @@ def list_setter_warnings(layout: DotenvLayout) -> list[str]:
         for path in paths:
             if path not in map(layout.resolve_path, layout.table.hides):
                 found.setdefault(path, []).append(name)
-    return [_describe(layout, path, names, can_refer=can_refer) for path, names in found.items()]
+    return [_describe(layout, path, hidden, can_refer=can_refer) for path, hidden in found.items()]
 
 
 def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:

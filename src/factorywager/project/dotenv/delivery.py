@@ -449,31 +449,66 @@ class DotenvDelivery:
         project = self._resolver.project
         plain: dict[str, dict[str, str]] = {}
         setters: dict[str, set[str]] = {}  # the apps whose files set each variable
+        shared = {name: value for name, value in own_plain.items() if self._is_shared(name)}
+        owners: dict[str, dict[str, bool]] = {}  # the apps with their own values of those, and whether each is hidden
+        services: dict[str, str] = {}
         for member in self._resolver.open_members():
             try:
                 folder = os.path.relpath(member.project.directory)
                 for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
                     setters.setdefault(name, set()).add(folder)
                 if not self._request.is_hook or member.is_allowed():
-                    for name, value in (yield from self._deliver_member(member)).items():
+                    stored = yield from self._read_member(member)
+                    for name, value in (yield from self._deliver_member(member, stored)).items():
                         plain.setdefault(name, {})[folder] = value
-                        if name not in own_plain:
-                            self.services[name] = member.manifest.service
+                        services[name] = member.manifest.service
+                    for name in filter(member.dotenv.is_own, shared):
+                        is_hidden = _is_hidden_by(shared[name], member, name, stored.get(name))
+                        owners.setdefault(name, {})[folder] = is_hidden
             finally:
                 member.close()
+        left_to_apps = [name for name in owners if self._leave_to_apps(name, owners[name], is_plain=name in plain)]
+        for name in left_to_apps:
+            del own_plain[name]
+        self.services |= {name: service for name, service in services.items() if name not in own_plain}
         for name, by_folder in plain.items():
             values = {*by_folder.values(), *([own_plain[name]] if name in own_plain else [])}
             is_agreed = len(values) == 1 and setters.get(name, set()) <= by_folder.keys()
-            if is_agreed and (name in own_plain or name not in project.manifest.declarations):
+            if is_agreed and (name in own_plain or name in left_to_apps or name not in project.manifest.declarations):
                 own_plain[name] = values.pop()
             else:
+                folders = " or ".join({**by_folder, **owners.get(name, {})} if name in own_plain else by_folder)
                 self._request.warn(
-                    f"{name} has different values in different apps; run `fw run` in {' or '.join(by_folder)} to use "
-                    f"that app's value"
+                    f"{name} has different values in different apps; run `fw run` in {folders} to use that app's value"
                 )
 
-    def _deliver_member(self, member: Resolver) -> Flow[dict[str, str]]:
-        """Deliver to one app, and return the values that need a plain variable."""
+    def _is_shared(self, name: str) -> bool:
+        """Whether a plain variable is the project's choice, and not the caller's."""
+        return name not in self._request.requested and not self._is_set_by_caller(self._resolver, name)
+
+    def _leave_to_apps(self, name: str, owners: Mapping[str, bool], *, is_plain: bool) -> bool:
+        """Return whether to withhold the root's variable because only apps with their own run; else warn of them.
+
+        Args:
+            is_plain: whether an app needs the plain variable too, which has a warning of its own.
+        """
+        hidden = [folder for folder, is_hidden in owners.items() if is_hidden]
+        if not hidden:
+            return False
+        from .workspaces import list_started_packages
+
+        started = list_started_packages(self._request.argv, self._resolver.project.directory)
+        if started and started <= owners.keys():
+            return True
+        if not is_plain:
+            self._request.warn(
+                f"an app that starts from the root may get the shared {name}; run `fw run` in "
+                f"{' or '.join(hidden)} to use that app's own value"
+            )
+        return False
+
+    def _read_member(self, member: Resolver) -> Flow[dict[str, str]]:
+        """The stored values of one app's own variables."""
         request, layout, declared = self._request, member.dotenv.layouts[-1], member.manifest.declarations
         self._resolver.dotenv.watched += [*member.project.existing_paths, *layout.watched]
         self.declared_elsewhere.update(layout.table.variables)
@@ -486,6 +521,11 @@ class DotenvDelivery:
         names = [name for name in names if has_profile or not _has_own_value(member, name)]
         values = yield from self._reader.resolve_values(member, names)
         self._other_secrets += values.items()
+        return values
+
+    def _deliver_member(self, member: Resolver, values: Mapping[str, str]) -> Flow[dict[str, str]]:
+        """Deliver to one app, and return the values that need a plain variable."""
+        request, layout = self._request, member.dotenv.layouts[-1]
         yield from self._relink(member, values)
         plain: dict[str, str] = {}
         for name, value in values.items():
@@ -498,7 +538,7 @@ class DotenvDelivery:
             ):
                 plain[name] = value
         yield from self._deliver_folder(member, layout, values, plain)
-        if has_profile:
+        if len(member.manifest.profiles) > 1:
             self._report_undelivered(layout, values, is_member=True)
         return plain
 
@@ -519,6 +559,20 @@ def _is_linked(layout: DotenvLayout, name: str) -> bool:
     if line is not None and line.form != "comment":
         return line.form == "reference" or "${" in line.text
     return TURBO not in layout.table.loaders and not any(loader.ignores_environment for loader in layout.loaders)
+
+
+def _is_hidden_by(shared: str, member: Resolver, name: str, stored: str | None) -> bool:
+    """Whether a plain variable with the root's value keeps an app from getting another value of its own."""
+    layout = member.dotenv.layouts[-1]
+    file = layout.find_base_file(name)
+    if file is not None and any(above.may_override(file) for above in member.dotenv.layouts[:-1]):
+        return False
+    line = layout.find_base_line(name)
+    if line is None or line.form == "comment":
+        return stored != shared
+    if layout.loaders and all(each.overrides or each.ignores_environment for each in layout.loaders):
+        return False
+    return (line.text.strip("'\"") if stored is None else stored) != shared
 
 
 def _has_own_value(resolver: Resolver, name: str) -> bool:

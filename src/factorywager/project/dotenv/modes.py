@@ -35,7 +35,7 @@ def find_modes(argv: Sequence[str], environment: Mapping[str, str], directory: s
     """The modes that the caller's variables, the command, or the package.json scripts that it runs show."""
     modes = [environment[name].lower() for name in MODE_NAMES if environment.get(name)]
     short_words = [os.path.basename(word) if os.path.isabs(word) else word for word in argv if "\n" not in word]
-    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*short_words, *_find_scripts(short_words, directory)])
+    text = " ".join(re.sub(_NOT_A_TEST, " ", each) for each in [*short_words, *find_scripts(short_words, directory)])
     if "=" in text or "--" in text or ".env." in text:  # else the expression need not be compiled
         modes += re.findall(_MODE_PATTERN, text)
     if re.search(_TEST_PATTERN, text) or short_words[:2] == ["npm", "t"]:
@@ -75,7 +75,7 @@ def is_replaced_by_laravel(path: str, argv: Sequence[str], environment: Mapping[
     return name is not None and has_artisan and os.path.isfile(f"{path}.{name}")
 
 
-def _find_scripts(argv: Sequence[str], directory: str) -> list[str]:
+def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
     """The scripts that a package manager runs for these words, and the scripts that those run."""
     if not argv or argv[0] not in _PACKAGE_MANAGERS:
         return []

@@ -16,7 +16,14 @@ from ..manifest.compiled import DEFAULT_PROFILE, Declaration
 from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
 from .forms import is_store_first
 from .layout import DotenvFile, DotenvLayout
-from .values import DotenvExpander, collect_dependencies, list_used_variables, overrides_stored_value, read_caller_value
+from .values import (
+    DotenvExpander,
+    collect_dependencies,
+    is_sample,
+    list_used_variables,
+    overrides_stored_value,
+    read_caller_value,
+)
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -33,7 +40,6 @@ class DotenvSources:
 
     Attributes:
         layouts: one for each table, from the repository's root down.
-        layout_by_variable: the layout that governs each variable.  Values that are delivered as files have none.
         template_inputs: the variables from which each stored template was built.
         watched: the files of the apps below that a delivery was made from.
     """
@@ -52,12 +58,22 @@ class DotenvSources:
             layout.profiles = self._profiles
         self.watched: list[str] = []
         self.template_inputs: dict[str, list[str]] = {}
-        self.layout_by_variable = {
-            name: layout
-            for layout in self.layouts
-            for name in layout.table.variables
-            if self._declarations[name].file is None
-        }
+
+    @cached_property
+    def layout_by_variable(self) -> Mapping[str, DotenvLayout]:
+        """The layout that governs each variable: that of its declaration, or of an app below with a typed value.
+
+        Values that are delivered as files have none.
+        """
+        found: dict[str, DotenvLayout] = {}
+        for layout in self.layouts:
+            found |= {name: layout for name, above in found.items() if _is_typed(layout, above, name)}
+            found |= {name: layout for name in layout.table.variables if self._declarations[name].file is None}
+        return found
+
+    def is_own(self, name: str) -> bool:
+        """Whether the nearest folder decides on a variable, so that it does not take the value of one above."""
+        return self.layout_by_variable.get(name) is self.layouts[-1]
 
     @cached_property
     def settings(self) -> Mapping[str, DotenvLayout]:
@@ -326,6 +342,16 @@ class DotenvSources:
         if primary is None or not text:
             return outcome
         return outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=primary.path)
+
+
+def _is_typed(layout: DotenvLayout, above: DotenvLayout, name: str) -> bool:
+    """Whether an app's file has a value of its own for a variable that is declared above it."""
+    file = layout.find_base_file(name)
+    if file is None or above.may_override(file) or any(file.real_path == each.real_path for each in above.imported):
+        return False
+    line = file.lines[name]
+    is_forwarded = name in list_used_variables(line.text)
+    return overrides_stored_value(layout, line) and not is_sample(layout, line) and not is_forwarded
 
 
 def _is_template(outcome: ValueOutcome) -> bool:
