@@ -45,6 +45,11 @@ REASONS: Final = {
     "A command that an earlier release rejected may work now": [r"^a3c7766 .*rotate --store team api-token --leaked"],
     "`scan --install-hook` installs four hooks": [r"^6cf2ae4 .* \+  ~/shop/\.git/hooks/"],
     "1.4.0 omitted them from most exports": [r"^(5e5f8d5|3ef5fb5) docs/reference/cli\.md .* \+  \$COLOUR"],
+    "updates the variable's line": [
+        r"^(3ef5fb5|0e615b9) docs/guides/(deploy|projects|protect|run)\.md.* .  ~/shop/\.env(\.production)?:"
+    ],
+    "is required only in that profile": [r"^0e615b9 docs/guides/deploy\.md \(text\) .* .  ~/shop/factorywager\.toml"],
+    "also set `FACTORYWAGER_DELIVERED`": [r"^0e615b9 README\.md \(text\) .* .fw export => 0"],
     "`import` moves only secrets": [
         rf"^5e5f8d5 .* -  local\.shop/{_DATABASE}",
         r"^5e5f8d5 (README|docs/(start|reference/cli|guides/migrate)).* "

@@ -95,8 +95,7 @@ def relocate_secret(
         runs = _describe_affected_runs(session, old, new) if is_move else []
         protection_plan = _plan_target(session, new) if source_entry.is_protected else None
         _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
-        is_variable = (options.target or "").isupper() and new.operations is old.operations
-        pending = PendingDeclaration.plan(session, options.target or "", new.ref) if is_variable else None
+        pending = _plan_declaration(session, options.target, old, new)
         if options.dry_run:
             _dry_run(session, old, new, source_entry, is_move=is_move)
         else:
@@ -276,6 +275,18 @@ def _dry_run(
     session.run(new.operations.set(new.ref, Secret(source_entry.value.bytes)))
     if is_move:
         session.run(old.operations.delete(old.ref))
+
+
+def _plan_declaration(
+    session: Session, target: str | None, old: EntryLocation, new: EntryLocation
+) -> PendingDeclaration | None:
+    """A target in capitals is a variable, if the source is one or the project has dotenv files."""
+    if target is None or not target.isupper() or new.operations is not old.operations:
+        return None
+    project = find_project(session, new.ref.service)
+    if project is None or not (project.manifest.dotenvs or list_declarations(session, old.ref)):
+        return None
+    return PendingDeclaration.plan(session, target, new.ref)
 
 
 def _update_manifest(
