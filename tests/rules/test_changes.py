@@ -252,6 +252,22 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
 
 
+def test_an_apps_blank_line_that_hides_a_shared_value_is_named(ann):
+    texts = {
+        "package.json": '{"workspaces": ["apps/*"], "dependencies": {"dotenv": "16"}}',
+        ".env": f"ROOT_TOKEN={OTHER}\n",
+        "apps/api/package.json": '{"dependencies": {"dotenv": "16"}}',
+        "apps/api/.env": f"API_TOKEN={OLD}\nMAIL_PASSWORD=\n",
+    }
+    write_project(ann, ann.home / "shop", texts)
+    ann.do("import")
+    (warning,) = change(ann, "set MAIL_PASSWORD")
+    assert "MAIL_PASSWORD has a line in apps/api/.env:4" in warning
+    ann.directory /= "apps/api"
+    replace_line(ann.directory / ".env", "MAIL_PASSWORD", "")
+    assert ann.do("run -- printenv MAIL_PASSWORD") == f"{NEW}\n"
+
+
 def test_a_dry_run_changes_no_file(ann):
     file = import_shop(ann)
     before = file.read_bytes()

@@ -23,6 +23,7 @@ from . import naming
 if TYPE_CHECKING:
     from ...model import Ref
     from ...project.project import Project
+    from ...project.resolver import Resolver
     from ..session import Session
 
 # These check their own results, or move values without changing them.
@@ -152,7 +153,7 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
 
 
 def _warn_of_app_lines(session: Session, project: Project, variables: Collection[str]) -> None:
-    """In a monorepo, name the apps' lines with typed values, which win over the shared ones."""
+    """In a monorepo, name the apps' lines that win over the shared values."""
     if not project.manifest.members:
         return
     from ...project.dotenv.hiding import find_hidden_values
@@ -163,3 +164,17 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
                 shared = [name for name in variables if name not in member.manifest.dotenvs[-1].variables]
                 for line in session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared))):
                     session.output.warning(line.warning)
+                for name in shared:
+                    _warn_of_app_sample(session, member, name)
+
+
+def _warn_of_app_sample(session: Session, member: Resolver, name: str) -> None:
+    """A reference at the root leaves the choice to the loaders, so an app keeps its empty or sample line."""
+    layout = member.dotenv.layout_by_variable.get(name)
+    shared_line = None if layout is None or member.dotenv.is_own(name) else layout.find_base_line(name)
+    file = member.dotenv.layouts[-1].find_base_file(name)
+    if shared_line is not None and shared_line.form == "reference" and file and not file.lines[name].refers_to_store:
+        session.output.warning(
+            f"{name} has a line in {file.format_location(name)}, so that app does not get the shared value; "
+            "remove that line to use it"
+        )
