@@ -182,6 +182,13 @@ def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
     assert (start_app(ann)[0].get("API_TOKEN") == OLD) == (answer == "y")
 
 
+def test_yes_keeps_a_typed_value_without_a_question(ann):
+    file = import_shop(ann)
+    replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
+    answer_at_terminal(ann, "set API_TOKEN --generate --yes", "remove that line", "y")
+    assert start_app(ann)[0]["API_TOKEN"] == OTHER
+
+
 def test_setup_offers_to_replace_a_teammates_old_value(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
@@ -250,6 +257,8 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     ann.shell("git add -A; git commit -qm Import; git clone -q . ../job; cp apps/api/.env.example ../job/apps/api/.env")
     ann.directory = ann.home / "job"
     assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+    ann.do("setup")
+    assert ann.do("run --only API_TOKEN -- printenv API_TOKEN") == f"{OLD}\n"
 
 
 def test_an_apps_blank_line_that_hides_a_shared_value_is_named(ann):

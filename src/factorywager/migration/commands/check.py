@@ -185,7 +185,7 @@ def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> Fac
             from .team_advice import suggest_team_file
 
             missing = [name for name, each in outcomes.items() if not each.is_present]
-            error.hint = suggest_team_file(session, missing) or error.hint
+            error.hint = suggest_team_file(session, current.project(session).manifest, missing) or error.hint
         return error
     return None
 

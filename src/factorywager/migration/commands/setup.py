@@ -114,7 +114,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
     if to_prompt:
         from .team_advice import suggest_team_file
 
-        advice = suggest_team_file(session, [outcome.name for outcome in to_prompt])
+        advice = suggest_team_file(session, resolver.manifest, [outcome.name for outcome in to_prompt])
         if advice is not None:
             session.output.note(advice)
     may_edit = has_files and not options.dry_run

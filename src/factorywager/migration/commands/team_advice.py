@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...cli.project import current
 from ...cli.team.team import TeamOperations
 from ...errors import FactoryWagerError
 from ...project.team_file import MANUAL_SETUP_HINT, find_in_team_file
@@ -13,11 +12,11 @@ from ...stores.team.file import STORE, TEAM_FILE_NAME
 
 if TYPE_CHECKING:
     from ...cli.session import Session
+    from ...project.manifest.compiled import Manifest
 
 
-def suggest_team_file(session: Session, missing: Sequence[str]) -> str | None:
+def suggest_team_file(session: Session, manifest: Manifest, missing: Sequence[str]) -> str | None:
     """Explain how to get these variables from the team file; ``None`` if it has none or is already used."""
-    manifest = current.project(session).manifest
     available = [] if manifest.reads_team else find_in_team_file(manifest, missing)
     if not available:
         return None

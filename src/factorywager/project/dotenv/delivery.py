@@ -329,7 +329,7 @@ class DotenvDelivery:
 
     def _mention_hidden_values(self, resolver: Resolver, layout: DotenvLayout) -> Flow[None]:
         """Name the stored values that have come after their lines, as with `git pull`."""
-        names = [name for name in layout.table.variables if not _is_linked(layout, name)]
+        names = _list_unlinked(layout)
         # Switching off a profile's line does not bring back the line of .env, as it would for a loader.
         switched_off = [name for file in layout.selected for name in file.disabled if layout.find_base_file(name)]
         if not (names or switched_off) or self._request.mention is None:
@@ -553,12 +553,18 @@ def _needs_plain(layout: DotenvLayout) -> bool:
     return any(not each.expands and not each.preloadable for each in layout.loaders)
 
 
-def _is_linked(layout: DotenvLayout, name: str) -> bool:
-    """Whether a variable's line, or the lack of one, is right for every loader. It spares most runs a closer look."""
-    line = layout.find_line(name)
-    if line is not None and line.form != "comment":
-        return line.form == "reference" or "${" in line.text
-    return TURBO not in layout.table.loaders and not any(loader.ignores_environment for loader in layout.loaders)
+def _list_unlinked(layout: DotenvLayout) -> list[str]:
+    """The variables whose line, or the lack of one, may not suit every loader. It spares most runs a closer look."""
+    needs_references = TURBO in layout.table.loaders or any(loader.ignores_environment for loader in layout.loaders)
+    names = []
+    for name in layout.table.variables:
+        line = layout.find_line(name)
+        if line is None or line.form == "comment":
+            if needs_references:
+                names.append(name)
+        elif line.form == "value" and "${" not in line.text:
+            names.append(name)
+    return names
 
 
 def _is_hidden_by(shared: str, member: Resolver, name: str, stored: str | None) -> bool:
