@@ -257,6 +257,9 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     ann.shell("git add -A; git commit -qm Import; git clone -q . ../job; cp apps/api/.env.example ../job/apps/api/.env")
     ann.directory = ann.home / "job"
     assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+    colleague = User(ann.home.parent / "bob")
+    colleague.directory = ann.directory
+    assert "pipe one value at a time" in colleague.fw("setup").err
     ann.do("setup")
     assert ann.do("run --only API_TOKEN -- printenv API_TOKEN") == f"{OLD}\n"
 
@@ -300,6 +303,14 @@ def test_undeclaring_removes_the_line(ann, loader):
     values, warnings = start_app(ann)
     assert ("API_TOKEN" in values, values["PORT"]) == (False, "3000")
     assert "API_TOKEN" not in warnings
+
+
+def test_undeclaring_keeps_a_typed_value(ann):
+    file = import_shop(ann)
+    replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
+    (warning,) = change(ann, "delete API_TOKEN --undeclare")
+    assert "API_TOKEN still has a value at .env" in warning
+    assert start_app(ann)[0]["API_TOKEN"] == OTHER
 
 
 def test_undeclaring_names_the_value_of_another_profile(ann):
@@ -550,5 +561,6 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
     job = share_with_bob(ann)
     shutil.copy(job.directory / ".env.example", job.directory / ".env")
     change(job, "set MAIL_PASSWORD")
+    change(job, "set NEW_TOKEN")
     values, _ = start_app(job)
     assert (values["API_TOKEN"], values["MAIL_PASSWORD"]) == (OLD, NEW)
