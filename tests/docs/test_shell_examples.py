@@ -63,6 +63,8 @@ _UNTYPED: Final = {
     "fw team add ci ~/ci-key.pub": "the same",
     "gh secret set FW_TEAM_KEY": "the same",
     "rm ~/ci-key": "the same",
+    "fw run --mask -- npm test": "needs a job that has loaded its secrets; the twin in tests/rules takes these steps",
+    "fw run --mask --profile production -- npm run migrate": "the same",
     "fw run --sandbox": "installs from registries; tests/addons/sandbox/installs has mocks of them",
     "fw store backup backup.age --to age1yubikey1": "needs a hardware key; the tests have a mock plugin",
     "fw store restore backup.age --key yubikey": "the same",
