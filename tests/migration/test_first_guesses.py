@@ -72,7 +72,7 @@ def test_undeclare_in_an_imported_project(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n"})
     command("allow")
     assert "Would remove API_TOKEN" in command("delete", "API_TOKEN", "--undeclare", "--dry-run").err
-    assert "Also remove its line from .env" in command("delete", "API_TOKEN", "--undeclare").err
+    assert "Removed the line of API_TOKEN from .env" in command("delete", "API_TOKEN", "--undeclare").err
     assert [*read_manifest(command)["secrets"]] == [*run_env(command)] == ["DB_PASSWORD"]
     command("set", "NEW_TOKEN", stdin=b"made-up")
     assert "already allowed" in command("allow").err

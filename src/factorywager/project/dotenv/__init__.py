@@ -6,6 +6,7 @@
     lines.py      the lines that `import` leaves in a dotenv file, and a quick index of such a file
     layout.py     which dotenv files of a project set which variables
     committed_examples.py  the values that git's example files have, which are no secrets
+    source_files.py  which code and configuration is searched, and how much of it
     defaults.py   the code and configuration that give a variable a default
     modes.py      the mode (test, production) that a command evidently runs in
     mode_files.py whether code or scripts may load a file such as .env.production

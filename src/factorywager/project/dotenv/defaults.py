@@ -16,19 +16,19 @@ from ...model.shell import quote_argument
 from ...system.files.descriptor import is_link
 from .file_names import parse_mode
 from .forms import find_reference_obstacle, is_store_first
-from .layout import read_source, should_search_folder
 from .modes import TEST, is_loaded_in, is_test_path
+from .source_files import (
+    CODE_SUFFIXES,
+    YAML_SUFFIXES,
+    may_set_defaults,
+    read_source,
+    remove_comments,
+    should_search_folder,
+)
 
 if TYPE_CHECKING:
     from .layout import DotenvLayout
 
-_CODE_SUFFIXES: Final = (
-    ".py", ".js", ".cjs", ".mjs", ".jsx", ".ts", ".cts", ".mts", ".tsx", ".rb", ".rake", ".php", ".go", ".rs",
-)  # fmt: skip
-_SCRIPT_SUFFIXES: Final = (
-    ".sh", ".bash", ".mk", ".ini", ".cfg", ".toml", ".xml", ".xml.dist", "file", "package.json", "composer.json",
-)  # fmt: skip
-_YAML_SUFFIXES: Final = (".yaml", ".yml")
 _MAX_FILES: Final = 20_000  # per search, so that it also ends in a folder that is not a project
 
 # NAME stands for the variable, and VARIABLE for ``env.NAME`` or ``env["NAME"]``.
@@ -59,37 +59,26 @@ _APPLIES_TABLE: Final = (
     r"environ\.setdefault\(\s*\w|(?:env|ENV)\[\w+\]\s*(?:\?\?|\|\|)=|,\s*(?:\.\.\.process\.env|\*\*os\.environ),?\s*\}"
 )
 _ROW: Final = r"""(?<![\w.])NAME["']?\s*(?::|=>?)\s*["'`]"""
-_COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
-
-
-def may_set_defaults(path: str) -> bool:
-    """Whether a file is of a kind that `has_default` understands."""
-    return path.endswith(_CODE_SUFFIXES + _SCRIPT_SUFFIXES + _YAML_SUFFIXES) and not path.endswith("Dockerfile")
 
 
 def applies_to_tests(path: str, directory: str) -> bool:
     """Whether a default is meant for tests, or is in a script that may run them, and not in the app's own code."""
-    return not path.endswith(_CODE_SUFFIXES + _YAML_SUFFIXES) or is_test_path(path, directory)
+    return not path.endswith(CODE_SUFFIXES + YAML_SUFFIXES) or is_test_path(path, directory)
 
 
 def is_served_by_dotenv(path: str, imported: Collection[str]) -> bool:
     """Whether a Compose file has one of these files as its own ``.env``, which wins over its defaults."""
-    return path.endswith(_YAML_SUFFIXES) and os.path.join(os.path.dirname(path), ".env") in imported
-
-
-def remove_comments(text: str) -> str:
-    """Code or configuration without the lines that are comments."""
-    return re.sub(_COMMENT, "", text, flags=re.DOTALL)
+    return path.endswith(YAML_SUFFIXES) and os.path.join(os.path.dirname(path), ".env") in imported
 
 
 def has_default(path: str, directory: str, text: str, name: str) -> bool:
     """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
     text = remove_comments(text)
-    if path.endswith(_YAML_SUFFIXES):
+    if path.endswith(YAML_SUFFIXES):
         is_compose = re.search("(?m)^services:", text) is not None and not os.path.basename(path).startswith(".")
         return is_compose and re.search(_IN_COMPOSE.replace("NAME", re.escape(name)), text) is not None
-    patterns = list(_IN_CODE if path.endswith(_CODE_SUFFIXES) else _IN_SCRIPT)
-    if path.endswith(_CODE_SUFFIXES):
+    patterns = list(_IN_CODE if path.endswith(CODE_SUFFIXES) else _IN_SCRIPT)
+    if path.endswith(CODE_SUFFIXES):
         patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
         patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
     pattern = "|".join(patterns).replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READ_WITH_FALLBACK)

@@ -18,40 +18,25 @@ from ..manifest.compiled import DEFAULT_PROFILE
 from .file_names import LOCAL_SUFFIX, is_backup_copy, is_dotenv_name, is_example, parse_mode
 from .lines import DotenvLine, index_lines, list_disabled
 from .loaders import ANY_MODE, LOADERS, DotenvLoader
+from .source_files import (
+    MAX_ENTRIES,
+    MAX_FOLDERS,
+    MAX_SOURCE_FILES,
+    may_set_defaults,
+    read_source,
+    should_search_folder,
+)
 
 if TYPE_CHECKING:
     from ..manifest.compiled import DotenvTable
 
-_NOT_SEARCHED: Final = frozenset(
-    {"node_modules", "vendor", "venv", "site-packages", "__pycache__", "dist", "build", "target", "coverage"}
-)
-_SEARCHED_HIDDEN: Final = frozenset({".devcontainer", ".docker", ".envs", ".vscode"})
-
 MAX_DOTENV_BYTES: Final = 16 << 20  # bytes of a file, as for `import`
-# Every run lists the folders next to the manifest.  These limits keep a folder of data from slowing it down.
-MAX_FOLDERS: Final = 200
-MAX_ENTRIES: Final = 2000
-MAX_SOURCE_FILES: Final = 300  # files in which defaults are looked for
-_MAX_SOURCE_BYTES: Final = 256 << 10  # bytes
 # How the names of the files begin that configure test runners and Compose.  Every run looks for defaults in these.
 _CONFIG_PREFIXES: Final = (
     "conftest.", "pytest.", "pyproject.", "tox.", "setup", "phpunit.", "bootstrap.", "package.json", "composer.json",
     "jest.", "vitest.", "playwright.", "Makefile", "spec_helper.", "test_helper.", "rails_helper.", "main_test.",
     "compose.", "compose-", "docker-compose",
 )  # fmt: skip
-
-
-def should_search_folder(folder: str) -> bool:
-    """Whether a folder of this name may have the project's own files, unlike dependencies and build output."""
-    return folder in _SEARCHED_HIDDEN if folder.startswith(".") else folder not in _NOT_SEARCHED
-
-
-def read_source(path: str) -> str:
-    """The start of a file of code or configuration; empty if it cannot be read."""
-    try:
-        return decode_file_text(read_regular_file(path, _MAX_SOURCE_BYTES))
-    except (OSError, ValueError):
-        return ""
 
 
 class DotenvFile(NamedTuple):
@@ -295,7 +280,7 @@ class DotenvLayout:
                 self._sources[path] = read_source(path)
         if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
             return []
-        from .defaults import has_default, is_served_by_dotenv, may_set_defaults
+        from .defaults import has_default, is_served_by_dotenv
 
         imported_paths = [*map(self.resolve_path, self.table.files)]
         paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
@@ -365,7 +350,6 @@ class DotenvLayout:
 
     @cached_property
     def _tests(self) -> list[str]:
-        from .defaults import may_set_defaults
         from .modes import is_test_path
 
         paths = (path for path in self._nearby if may_set_defaults(path) and is_within(path, self.table.directory))

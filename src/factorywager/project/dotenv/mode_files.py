@@ -16,8 +16,15 @@ from typing import Final
 
 from ...system.files.descriptor import is_link
 from ..location import is_within
-from .defaults import may_set_defaults, remove_comments
-from .layout import MAX_ENTRIES, MAX_FOLDERS, MAX_SOURCE_FILES, read_source, should_search_folder
+from .source_files import (
+    MAX_ENTRIES,
+    MAX_FOLDERS,
+    MAX_SOURCE_FILES,
+    may_set_defaults,
+    read_source,
+    remove_comments,
+    should_search_folder,
+)
 
 _OTHER_SUFFIXES: Final = (".json", ".jsonc", ".envrc", "Dockerfile")
 _LIKELY_NAME: Final = r"env|conf|setting|package\.json|compose"

@@ -7,8 +7,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from .layout import should_search_folder
 from .modes import find_scripts
+from .source_files import should_search_folder
 
 _RUNNER: Final = (
     r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?(?:turbo|lerna) |yarn workspaces? "

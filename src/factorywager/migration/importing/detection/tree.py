@@ -11,7 +11,7 @@ from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
 from ....project.dotenv.file_names import is_dotenv_name
-from ....project.dotenv.layout import should_search_folder
+from ....project.dotenv.source_files import should_search_folder
 from ....system.files.descriptor import is_link
 from ....system.files.reading import read_regular_file
 
