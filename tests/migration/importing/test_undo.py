@@ -299,7 +299,7 @@ def test_a_renamed_secret_is_not_reported_as_stored(tmp_path: Path) -> None:
     said = _fw(folder, "rename", "API_TOKEN", "OTHER_TOKEN")
     assert "Undoing earlier imports or migrations will not affect OTHER_TOKEN" in said
     said = _fw(folder, "import", "--undo")
-    assert "Still only in the store: DB_PASSWORD, OTHER_TOKEN." in said
+    assert "Still only in the store: OTHER_TOKEN, DB_PASSWORD." in said
     _fw(folder, "import", "--undo")
     assert dotenv_values(folder / ".env")["API_TOKEN"] == "made-up-token-1"
     assert _list_stored(folder) == ["other-token"]

@@ -18,6 +18,7 @@ _READ_OPERATIONS: Final = frozenset({*(verb.name for verb in Verb.ALL if verb.re
 # Commands that read values in order to examine them.
 _INSPECTING_COMMANDS: Final = frozenset(
     {"scan", "prove", "status", "check", "explain", "diff", "doctor", "purge", "rotate", "list", "ui"}
+    | {"set", "restore", "vault restore"}  # these check what they have written
 )
 
 

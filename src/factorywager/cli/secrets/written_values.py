@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...project.inventory import take_inventory
+from ...project.manifest.conversion import accepts_any_text, is_delivered_as_stored
 from ...project.outcome import ValueStatus, wipe_outcomes
 from ...project.resolver import Resolver
 from ..project import current
@@ -47,7 +48,8 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
     ):
         inventory = _take_inventory(session, resolver, variables)
         readable = [name for name in variables if _is_readable(inventory.list_places(name), variables[name], session)]
-        outcomes = session.run(resolver.resolve_all(readable, unlock=False))
+        needed = [name for name in readable if _depends_on_value(resolver, name)]
+        outcomes = session.run(resolver.resolve_all(needed, unlock=False)) if needed else {}
         try:
             if manifest.dotenvs and _link_lines(session, resolver, variables, outcomes, is_named=is_named):
                 inventory = _take_inventory(session, resolver, variables)
@@ -58,7 +60,7 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
             for problem in filter(None, problems.values()):
                 session.output.warning(problem)
             if manifest.dotenvs:
-                _try_delivery(session, resolver, {name: outcomes[name] for name in readable if not problems[name]})
+                _try_delivery(session, resolver, {name: outcomes[name] for name in needed if not problems[name]})
         finally:
             wipe_outcomes(outcomes)
 
@@ -71,6 +73,13 @@ def _is_readable(places: Sequence[ValueLocation], ref: Ref, session: Session) ->
     """Whether the resolver reads this entry, and starts no program before it gets there."""
     has_side_effect = any(place.kind in _SIDE_EFFECT_KINDS for place in places)
     return not has_side_effect and any(is_place_of(session, place, ref) for place in places)
+
+
+def _depends_on_value(resolver: Resolver, name: str) -> bool:
+    """Whether a rule or a loader may reject a value. Otherwise it is not read, which the audit log would record."""
+    declaration = resolver.manifest.declarations[name]
+    is_governed = bool(resolver.manifest.dotenvs) and name in resolver.dotenv.layout_by_variable
+    return is_governed or not (accepts_any_text(declaration) and is_delivered_as_stored(declaration))
 
 
 def _link_lines(

@@ -367,7 +367,7 @@ def _export_to_github(
         )
     if len(selection.resolver.manifest.profiles) > 1 and session.settings.find(PROFILE)[1] == "flag":
         session.output.note(
-            "later `fw` commands use their own profile; to select this one for all of them, set "
-            f"{PROFILE.variable} in the job's `env`"
+            "Later `fw` commands use their own profile. To select this one for all of them, set "
+            f"{PROFILE.variable} in the job's `env`."
         )
     return github.format_masks({name: variables[name] for name in secret if name in variables})
