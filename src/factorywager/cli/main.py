@@ -136,7 +136,7 @@ def run_command_line(
         output.warning(text)
 
     from ..errors import FactoryWagerError
-    from ..model.settings import FORWARDED_STORE, is_behind_broker
+    from ..model.settings import FORWARDED_STORE, is_behind_broker, is_wsl
     from .command_session import CommandSession
     from .results import print_result
 
@@ -146,7 +146,7 @@ def run_command_line(
 
         check_command_allowed(name, options, line.typed)
 
-    if "WSL_DISTRO_NAME" in os.environ:  # `is_wsl`, without its import
+    if is_wsl():
         from ..project.location import normalize_cwd_case
 
         normalize_cwd_case()

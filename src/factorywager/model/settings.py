@@ -335,6 +335,11 @@ def has_display() -> bool:
     return sys.platform != "win32" and bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
 
 
+def is_wsl(environment: Mapping[str, str] | None = None) -> bool:
+    """Whether WSL started this process.  A container on WSL's kernel cannot start Windows programs."""
+    return bool((os.environ if environment is None else environment).get("WSL_DISTRO_NAME"))
+
+
 def _is_terminal(stream: str) -> bool:
     """Whether a standard stream is a terminal; programs may have replaced, closed or removed it."""
     try:

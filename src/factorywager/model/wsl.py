@@ -11,6 +11,8 @@ import os
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
+from .settings import is_wsl
+
 WSLENV: Final = "WSLENV"
 
 # Windows has its own values for these, and `run` adds Linux paths to the last four.
@@ -18,11 +20,6 @@ _LINUX_ONLY: Final = frozenset(
     {WSLENV, "HOME", "PATH", "PWD", "SHELL", "TEMP", "TMP", "TMPDIR"}
     | {"NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE"}
 )
-
-
-def is_wsl() -> bool:
-    """Whether this process was started by WSL.  A container on WSL's kernel cannot start Windows programs."""
-    return bool(os.environ.get("WSL_DISTRO_NAME"))
 
 
 def build_wslenv(environment: Mapping[str, str], names: Iterable[str], paths: Collection[str] = ()) -> dict[str, str]:

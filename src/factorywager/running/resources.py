@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
-from ..model.wsl import build_wslenv, is_wsl
+from ..model.settings import is_wsl
+from ..model.wsl import build_wslenv
 from ..project.delivery_record import encode_delivery_record
 from ..system.launch import Program
 from .environment import encode_name, respell_names

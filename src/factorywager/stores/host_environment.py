@@ -12,6 +12,8 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
+from ..model.settings import is_wsl
+
 # Returns the text of a small file, or ``None`` if it does not exist or cannot be read.
 FileReader: TypeAlias = Callable[[str], str | None]
 
@@ -110,9 +112,9 @@ def _detect_container(environ: Mapping[str, str], read: FileReader) -> HostEnvir
 
 
 def _detect_wsl(environ: Mapping[str, str], read: FileReader) -> HostEnvironment | None:
-    if environ.get("WSL_DISTRO_NAME"):
+    if is_wsl(environ):
         mark = "$WSL_DISTRO_NAME"
-    elif "microsoft" in (read("/proc/sys/kernel/osrelease") or "").lower():
+    elif "microsoft" in (read("/proc/sys/kernel/osrelease") or "").lower():  # sudo and cron drop the variable
         mark = "/proc/sys/kernel/osrelease"
     else:
         return None

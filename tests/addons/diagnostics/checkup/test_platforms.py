@@ -111,7 +111,7 @@ def test_a_privacy_dialog_is_waited_for_but_not_forever(
     monkeypatch.setattr(os, "scandir", ask)
     monkeypatch.setattr(sys, "platform", "darwin")
     monkeypatch.setattr(search, "_STALL_SECONDS", 2)
-    monkeypatch.setattr(search, "_DIALOG_SECONDS", 300 if answers else 0.5)
+    monkeypatch.setattr(search, "DIALOG_SECONDS", 300 if answers else 0.5)
     try:
         found = search_files([str(laptop)], {}, 4 if answers else 300, watch, may_wait=may_wait)
     finally:

@@ -19,6 +19,7 @@ from typing import Final, NamedTuple, get_args
 
 from ....errors import NotFoundError
 from ....flow.progress import OnProgress, Progress
+from ....flow.request import DIALOG_SECONDS
 from ....model.home import user_home
 from ....project.location import is_within
 from ....system.files.descriptor import CLOUD_ONLY_REASON, describe_skip_reason, is_in_cloud, is_link
@@ -31,7 +32,6 @@ from .reading import describe_names, examine_file
 from .scope import MAX_FILE_BYTES, SMALL_FILE_BYTES, FolderScope
 
 _STALL_SECONDS: Final = 5.0
-_DIALOG_SECONDS: Final = 120.0  # for all of macOS's privacy dialogs together
 _SLOW_SECONDS: Final = 0.5  # a call that takes longer in a guarded folder is taken for a dialog
 # macOS blocks the first access to each of these until the user has answered a dialog.
 _GUARDED: Final = ("Desktop", "Documents", "Downloads", "Library/Mobile Documents", "Library/CloudStorage", "/Volumes")
@@ -90,7 +90,7 @@ def search_files(
         search.queues[_FIRST].append(_Task(base, partial(search.expand, base, source)))
     for path in filter(os.path.isabs, (environment.get(name, "") for name in SETTINGS_VARIABLES)):
         search.queues[_LATE].append(_Task(path, partial(search.add_settings, path)))
-    search.finish(seconds, _DIALOG_SECONDS if may_wait else 0, on_progress)
+    search.finish(seconds, DIALOG_SECONDS if may_wait else 0, on_progress)
     return CheckupSearchResult(
         _merge_projects(search.exposures), sorted(set(search.gaps)), len(search.files), search.covers_home
     )
