@@ -159,7 +159,7 @@ READING = frozenset(
         "flow", "flow.blocking", "flow.forks", "flow.lock",
         "flow.request",
         "model", "model.home", "model.locked", "model.named_tuple", "model.operation", "model.ref",
-        "model.secret", "model.settings",
+        "model.paths", "model.secret", "model.settings",
         "middleware", "middleware.stack", "middleware.verbs",
         "middleware.audit", "middleware.history", "operations",
         "stores", "stores.choice", "stores.provider", "stores.registry", "stores.store",

@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ..errors import NotFoundError
+from ..model.paths import identify_path
 from ..project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ def list_search_folders(files: Sequence[str]) -> Iterator[str]:
     seen = set()
     for file in files:
         if os.path.isfile(file):
-            for path in (os.path.abspath(file), os.path.realpath(file)):
+            for path in (os.path.abspath(file), identify_path(file)):
                 folder = os.path.dirname(path)
                 if folder not in seen:
                     seen.add(folder)

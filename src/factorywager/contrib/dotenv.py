@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from dotenv import find_dotenv, main
 
 from ..errors import FactoryWagerError
+from ..model.paths import identify_path
 from ..model.reference import is_reference
 from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
 from ..project.dotenv.layout import MAX_DOTENV_BYTES
@@ -112,7 +113,7 @@ class _DotEnv(main.DotEnv):
     @cached_property
     def _raw(self) -> bytes:
         with suppress(OSError):  # python-dotenv reports it, or reads a stream
-            return read_regular_file(os.path.realpath(self.dotenv_path or ""), MAX_DOTENV_BYTES)
+            return read_regular_file(identify_path(self.dotenv_path or ""), MAX_DOTENV_BYTES)
         return b""
 
     @cached_property

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import FactoryWagerError
+from ..model.paths import identify_path, make_relative_path
 from ..project.dotenv.lines import index_lines
 from ..project.location import MANIFEST_NAME, is_within
 from ..project.manifest_file import find_manifest_in
@@ -57,7 +58,7 @@ def find_checkout(start: str) -> Checkout:
         if folder not in projects:
             project = projects[folder] = load_project(folder) if _has_manifest(folder) else None
             listed = () if project is None else project.manifest.members
-            new = {each: os.path.realpath(each) for each in listed if each not in members}
+            new = {each: identify_path(each) for each in listed if each not in members}
             members |= new
             pending += new.values()
     nearest = next((folder for folder in above if folder in projects), start)
@@ -97,7 +98,7 @@ def find_worktree_users(journal: Journal[FileRecord]) -> dict[str, str]:
         if file.path is None or top is None:
             continue
         for worktree in _list_worktrees(top):
-            path = os.path.join(worktree, os.path.relpath(file.path, top))
+            path = os.path.join(worktree, make_relative_path(file.path, top))
             declares = any(map(_has_manifest, list_search_path(os.path.dirname(path))))
             with suppress(FactoryWagerError):
                 lines = index_lines((drafts.read(path) or b"").decode("utf-8-sig", "replace"))
@@ -123,7 +124,7 @@ def _list_worktrees(top: str) -> Iterator[str]:
                 raw = drafts.read(os.path.join(admin_dir, "gitdir")) or b""
                 links.append(os.path.join(admin_dir, os.fsdecode(raw).rstrip("\n")))
     for each in links:
-        worktree = os.path.realpath(os.path.dirname(each))
+        worktree = identify_path(os.path.dirname(each))
         if worktree != top and os.path.lexists(os.path.join(worktree, ".git")):
             yield worktree
 

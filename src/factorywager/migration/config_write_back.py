@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError
 from ..formats.found import rewrite_values
+from ..model.paths import identify_path
 from ..model.reference import is_reference
 from ..project import value_files
 from ..project.dotenv.file_names import is_dotenv_name
@@ -35,7 +36,7 @@ def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]
         contents: by path, the bytes to assume instead of a file's own.
     """
     files = []
-    for path in dict.fromkeys(os.path.realpath(each) for each in paths if not is_dotenv_name(os.path.basename(each))):
+    for path in dict.fromkeys(identify_path(each) for each in paths if not is_dotenv_name(os.path.basename(each))):
         with suppress(FactoryWagerError):  # it must not stand in the way of undoing other files
             source = value_files.parse_value_file(contents.get(path) or drafts.read(path) or b"", path, {})
             if source.format is not None and source.format.name != "dotenv":

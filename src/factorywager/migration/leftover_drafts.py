@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ..flow import Flow, Work
+from ..model.paths import identify_path
 from ..project.migrated import file_records
 from ..project.migrated.file_records import FileRecord
 from ..records.journal import Journal
@@ -57,7 +58,7 @@ def get_draft_pair(journal: Journal[FileRecord], number: int) -> tuple[FileDraft
     assert path is not None  # the callers have checked
     return (
         drafts.make_draft(path, journal.identity, number, "new"),
-        drafts.make_draft(os.path.realpath(path), journal.identity, number, "old"),
+        drafts.make_draft(identify_path(path), journal.identity, number, "old"),
     )
 
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 
 from ..errors import FactoryWagerError
+from ..model.paths import make_relative_path
 from ..project.dotenv.lines import index_lines
 from ..project.location import is_within
 from ..project.migrated import file_records
@@ -85,7 +86,7 @@ def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
     move = {}
     for path in paths:
         try:
-            target = os.path.normpath(os.path.join(new, os.path.relpath(path, old)))
+            target = os.path.normpath(os.path.join(new, make_relative_path(path, old)))
         except ValueError:  # on another drive
             continue
         if is_within(path, old) or (os.path.lexists(target) and not os.path.lexists(path)):

@@ -15,6 +15,7 @@ from zlib import crc32
 
 from ..errors import ArgumentValueError
 from ..formats.names import may_be_secret
+from ..model.paths import identify_path, make_relative_path
 from ..model.ref import validate_name
 from ..project.folder_services import list_folder_services
 from ..project.migrated.file_records import FileRecord
@@ -78,16 +79,16 @@ def find_common_folder(paths: Sequence[str]) -> str | None:
     """
     folders = {os.path.dirname(path) for path in paths}
     try:
-        return os.path.commonpath(folders) if folders else None
+        return os.path.commonpath(folders) if folders else None  # noqa: TID251
     except ValueError:  # on several drives
         return None
 
 
 def is_settings_folder(folder: str) -> bool:
     """Whether a folder has the user's own settings, such as ``~/.aws``, as long as nobody makes a project of it."""
-    home = os.path.realpath(os.path.expanduser("~"))
+    home = identify_path(os.path.expanduser("~"))
     root = find_worktree_root(folder) or folder
-    inner = os.path.relpath(root, home) if root.startswith(home + os.sep) else root
+    inner = make_relative_path(root, home) if root.startswith(home + os.sep) else root
     return root in (home, os.sep) or any(part.startswith(".") for part in inner.split(os.sep) if part)
 
 
@@ -116,7 +117,7 @@ def _list_taken_services(folder: str) -> set[str]:
 def _identify_folder(folder: str) -> tuple[str, str]:
     """The place of a folder in its repository, which is the same in each work tree; else the folder itself."""
     top = find_worktree_root(folder)
-    return (folder, "") if top is None else (_find_repository(top) or top, os.path.relpath(folder, top))
+    return (folder, "") if top is None else (_find_repository(top) or top, make_relative_path(folder, top))
 
 
 def _slugify(name: str) -> str:
@@ -136,7 +137,7 @@ def _list_name_candidates(folder: str, taken_count: int) -> Iterator[list[str]]:
     """The possible names of the project, the best first: one more than are taken."""
     root = find_repository_root(folder) or folder
     remote = _find_remote(root)
-    subfolders = os.path.relpath(folder, root).split(os.sep) if folder != root else []
+    subfolders = make_relative_path(folder, root).split(os.sep) if folder != root else []
     if remote is not None:
         yield [*reversed(remote["host"].split(".")), *remote["path"].removesuffix(".git").split("/"), *subfolders]
     for file, read_name in (("pyproject.toml", _read_pyproject_name), ("package.json", _read_package_name)):

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from ..errors import ArgumentValueError, NotFoundError
+from ..model.paths import identify_path
 from ..project.migrated import file_records
 from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import apply_move
@@ -59,7 +60,7 @@ class MigrationSelector(NamedTuple):
             matching = [journal for journal in found if belongs_to_folder(journal, self.folder)]
             matching = matching or [journal for journal in found if journal.items[0].folder == self.folder]
             return matching or [journal for journal in found if journal.identity in self.project_runs]
-        paths = {os.path.realpath(file): file for file in self.files}
+        paths = {identify_path(file): file for file in self.files}
         absent = [
             file for path, file in paths.items() if not any(path in list_known_paths(journal) for journal in found)
         ]
@@ -110,7 +111,7 @@ class MigrationSelector(NamedTuple):
 def list_known_paths(journal: Journal[FileRecord]) -> set[str]:
     """The files of a migration, by the paths that it used, and by those to which links lead now."""
     paths = file_records.list_paths(journal)
-    return paths | {os.path.realpath(path) for path in paths}
+    return paths | {identify_path(path) for path in paths}
 
 
 def belongs_to_folder(journal: Journal[FileRecord], folder: str) -> bool:
@@ -124,7 +125,7 @@ def belongs_to_folder(journal: Journal[FileRecord], folder: str) -> bool:
         or (
             file.given is not None
             and not os.path.isabs(file.given)
-            and os.path.realpath(os.path.join(folder, file.given)) == os.path.realpath(file.path)
+            and identify_path(os.path.join(folder, file.given)) == identify_path(file.path)
         )
         for file in journal.items
         if file.path is not None
@@ -134,7 +135,7 @@ def belongs_to_folder(journal: Journal[FileRecord], folder: str) -> bool:
 def get_real_cwd() -> str:
     """The real path of the current directory; empty if it no longer exists."""
     try:
-        return os.path.realpath(os.getcwd())
+        return identify_path(os.getcwd())
     except FileNotFoundError:
         return ""
 

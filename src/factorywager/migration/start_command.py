@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from ..model.paths import identify_path
 from ..system.repositories import list_search_path
 from .starting.folder import JUSTFILES, MAKEFILES, ProjectFolder
 
@@ -153,6 +154,6 @@ def _find_python_runner(folder: ProjectFolder) -> str:
 
 def _walk_up(folder: ProjectFolder) -> Iterator[ProjectFolder]:
     """The folder and its parents, up to the root of its repository.  A stray lock file in the home does not count."""
-    home = os.path.realpath(os.path.expanduser("~"))
+    home = identify_path(os.path.expanduser("~"))
     yield folder
     yield from (ProjectFolder(each) for each in list_search_path(folder.path)[1:] if each != home)

@@ -24,6 +24,7 @@ from ..flow import Flow, Work
 from ..flow.progress import Progress
 from ..formats import registry
 from ..model import Secret
+from ..model.paths import format_path, identify_path
 from ..project.migrated import file_records
 from ..project.migrated.file_records import FileRecord
 from ..records.fingerprints import Fingerprints
@@ -69,7 +70,7 @@ class _RestorePlan(NamedTuple):
 def _show_file(target: _FileToRestore) -> str:
     """The file as it was named, unless that name means another file in the current folder."""
     filename = target.file.given
-    return filename if filename and os.path.realpath(filename) == target.path else os.path.relpath(target.path)
+    return filename if filename and identify_path(filename) == target.path else format_path(target.path)
 
 
 def undo(

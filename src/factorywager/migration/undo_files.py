@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+from ..model.paths import identify_path
 from ..project.dotenv.file_names import is_dotenv_name
 from ..project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ..project.inventory import take_inventory
@@ -50,7 +51,7 @@ def read_files(
     """The dotenv files and the configuration files with their references; see `read_dotenvs`."""
     configs = read_config_files([path for path in named or known if not is_mcp_file(path)], contents)
     taken = {file.path for file in configs}
-    others = [path for path in named if not is_mcp_file(path) and os.path.realpath(path) not in taken]
+    others = [path for path in named if not is_mcp_file(path) and identify_path(path) not in taken]
     imported = [path for path in known if is_dotenv_name(os.path.basename(path))]
     dotenvs = read_dotenvs(checkout, others, contents, imported) if others or not named else []
     return [*dotenvs, *configs, *read_mcp_files(checkout, named, contents, known)]

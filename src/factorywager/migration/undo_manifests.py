@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ..flow import Flow, Work
 from ..model import Secret
+from ..model.paths import format_path
 from ..project.location import is_within
 from ..project.migrated import file_records
 from . import drafts
@@ -64,7 +65,7 @@ def undo_manifests(
         if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
             items[file.path] = UndoneItem(
-                "file", os.path.relpath(file.path), outcome, reason if outcome == "kept" else None
+                "file", format_path(file.path), outcome, reason if outcome == "kept" else None
             )
     return [*reversed(items.values())]
 

@@ -12,6 +12,7 @@ from zlib import crc32
 from ..errors import CorruptError, FactoryWagerError
 from ..formats import dotenv
 from ..model import Ref, Secret
+from ..model.paths import identify_path
 from ..model.ref import variable_to_entry_name
 from ..model.reference import SCHEME, parse
 from ..project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example, parse_mode
@@ -144,11 +145,11 @@ def read_dotenvs(
     paths: dict[str, tuple[str, str, Sequence[str] | None]] = {}  # folder, name and loaders, by real path
     for folder in checkout.own_folders:
         for path, loaders in _list_files(folder, checkout.projects.get(folder)):
-            paths.setdefault(os.path.realpath(path), (folder, os.path.basename(path), loaders))
-    for path in map(os.path.realpath, (*named, *known)):
+            paths.setdefault(identify_path(path), (folder, os.path.basename(path), loaders))
+    for path in map(identify_path, (*named, *known)):
         paths.setdefault(path, (os.path.dirname(path), os.path.basename(path), None))
     files = []
-    for path in dict.fromkeys(map(os.path.realpath, named)) or paths:
+    for path in dict.fromkeys(map(identify_path, named)) or paths:
         folder, name, loaders = paths[path]
         raw = contents.get(path)
         if raw is None and os.path.isfile(path):
@@ -312,7 +313,7 @@ def has_value(statement: DotenvStatement, value: Secret | str, loaders: Sequence
 def _list_files(folder: str, project: Project | None) -> Iterator[tuple[str, Sequence[str] | None]]:
     """The files that a folder's manifest lists, with their loaders; then those beside it, except for examples."""
     for table in () if project is None else project.manifest.dotenvs:
-        if os.path.realpath(table.directory) == folder:
+        if identify_path(table.directory) == folder:
             yield from ((os.path.join(folder, name), table.loaders) for name in table.files)
     with suppress(OSError):
         for name in sorted(os.listdir(folder)):

@@ -14,6 +14,7 @@ from contextlib import suppress
 from typing import IO, Final
 
 from ..errors import BestPracticeWarning, warn
+from .paths import identify_path, make_relative_path
 from .settings import Settings
 
 _NAME: Final = "factorywager"
@@ -36,7 +37,7 @@ def ensure_unredirected_folder(local_app_data: str) -> str:
     used = _choose_copy(folder, copies)
     if used and _PACKAGE.lower() not in (Settings.current().home or "").lower():  # the setting would lead nowhere
         # One rename, which fails if a file is open or the target exists: all of it moves, or nothing.
-        _run_outside_package(f'move /y "{os.path.relpath(used, local_app_data)}" .', local_app_data)
+        _run_outside_package(f'move /y "{make_relative_path(used, local_app_data)}" .', local_app_data)
     if used:
         with suppress(OSError):  # if it is still there, no other process may move it while we use it
             _open_files.append(open(os.path.join(used, "in-use"), "ab"))  # noqa: SIM115
@@ -62,8 +63,8 @@ def _choose_copy(folder: str, copies: list[str]) -> str | None:
     """The copy that this Python sees in place of the folder, or the latest one if it sees nothing."""
     if not copies or not os.path.exists(folder):
         return next(iter(copies), None)
-    resolved = os.path.realpath(folder)
-    return next((copy for copy in copies if os.path.realpath(copy) == resolved), None)
+    resolved = identify_path(folder)
+    return next((copy for copy in copies if identify_path(copy) == resolved), None)
 
 
 def _describe_copy(copy: str, used: str, folder: str) -> str:

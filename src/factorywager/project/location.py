@@ -8,6 +8,8 @@ from itertools import islice
 from typing import Final
 
 from ..errors import ArgumentValueError, NotFoundError
+from ..model.paths import get_current_directory as get_current_directory  # noqa: PLC0414
+from ..model.paths import identify_path, match_disk_case
 
 MANIFEST_NAME: Final = "factorywager.toml"
 LOCAL_MANIFEST_NAME: Final = "factorywager.local.toml"
@@ -29,18 +31,10 @@ def resolve_start_directory(directory: str | None) -> str:
     """
     if directory is None and not get_current_directory():
         raise NotFoundError("the current directory no longer exists", hint="change to a directory that exists")
-    path = os.path.realpath(directory or os.curdir)
+    path = identify_path(directory or os.curdir)
     if not os.path.isdir(path):
         raise ArgumentValueError(f"directory not found: {directory}")
     return path
-
-
-def get_current_directory() -> str:
-    """The current directory; empty if it is gone."""
-    try:
-        return os.getcwd()
-    except FileNotFoundError:
-        return ""
 
 
 def normalize_cwd_case() -> None:
@@ -48,13 +42,10 @@ def normalize_cwd_case() -> None:
 
     Projects are allowed and imports recorded by their paths, so the same folder must always have the same one.
     """
-    path = os.sep
-    with suppress(OSError):
-        for name in filter(None, get_current_directory().split(os.sep)):
-            others = os.listdir(path) if os.path.lexists(os.path.join(path, name.swapcase())) else [name]
-            same = (each for each in others if each.lower() == name.lower())
-            path = os.path.join(path, name if name in others else next(same, name))
-        if get_current_directory() not in ("", path):
+    current = get_current_directory()
+    path = match_disk_case(current)
+    if current not in ("", path):
+        with suppress(OSError):
             os.chdir(path)
 
 
@@ -125,7 +116,7 @@ def _is_imported(path: str) -> bool:
     from ..system.files.reading import decode_file_text, read_regular_file
 
     try:
-        raw = read_regular_file(os.path.realpath(path), _MAX_BYTES)
+        raw = read_regular_file(identify_path(path), _MAX_BYTES)
     except OSError:
         return False
     if b"FW_" not in raw and not (b"fw://" in raw and b"#" in raw):

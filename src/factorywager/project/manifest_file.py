@@ -10,6 +10,7 @@ from typing import Any, Final, Literal, cast
 from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
 from ..formats.toml_writing import format_toml_value
 from ..model.named_tuple import NamedTuple
+from ..model.paths import format_path, identify_path
 from ..system.files.descriptor import FileErrors
 from ..system.files.exchange import FileDraft, read_if_exists
 from ..system.files.private import check_can_make_directory, make_private_directory, remove
@@ -111,7 +112,7 @@ class ManifestChange(NamedTuple):
         """The draft of this change, with the same name in each process."""
         from hashlib import blake2b
 
-        path = os.path.realpath(self.path)
+        path = identify_path(self.path)
         name = blake2b(self.after, digest_size=8).hexdigest()
         return FileDraft(path, os.path.join(os.path.dirname(path), f".factorywager-{name}.new"), _KIND)
 
@@ -136,7 +137,7 @@ class ManifestFile(NamedTuple):
     @property
     def display_path(self) -> str:
         """The path for errors and notes."""
-        return os.path.relpath(self.path)
+        return format_path(self.path)
 
     @property
     def text(self) -> str:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ..errors import ConflictError, NotFoundError
 from ..model.home import config_directory
 from ..model.named_tuple import NamedTuple
+from ..model.paths import identify_path, make_relative_path
 from ..system.files.descriptor import FileErrors
 from ..system.files.reading import read_trusted_file
 from ..system.repositories import find_worktree_root, list_search_path
@@ -27,6 +28,7 @@ from .location import (
     PYPROJECT,
     find_imported_file,
     is_manifest,
+    is_within,
 )
 from .manifest.merging import LayerRole, ManifestLayer
 from .manifest.problem import FilePosition, ManifestProblem
@@ -199,7 +201,7 @@ class ManifestSearch:
         if not isinstance(text, str):
             return None, None  # reported with the grammar
         path = os.path.normpath(os.path.join(directory, text))
-        if os.path.commonpath([os.path.realpath(path), self._boundary]) != self._boundary:
+        if not is_within(identify_path(path), self._boundary):
             return f"cannot extend {text}, which is outside {self._boundary}", None
         if os.path.isdir(path):
             tree = self._read_main_manifest(path)
@@ -221,7 +223,7 @@ class ManifestSearch:
             raw = read_trusted_file(
                 path, MAX_MANIFEST_BYTES + 1, _FILE_ERRORS, found_from=self._start if in_checkout else None
             )
-            display_name = os.path.relpath(path, self._start) if path.startswith(self._start + os.sep) else path
+            display_name = make_relative_path(path, self._start) if path.startswith(self._start + os.sep) else path
             if self.branch is not None and in_checkout and os.path.dirname(path) not in self._checked_out:
                 committed = None if os.path.basename(path) == LOCAL_MANIFEST_NAME else self.branch.read(path)
                 if committed is not None:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 
 from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
+from ..model.paths import format_path, identify_path, make_relative_path
 from ..model.ref import describe_store
 from .location import get_current_directory
 from .manifest.compiled import DEFAULT_PROFILE, Manifest
@@ -128,8 +129,8 @@ def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
     from ..system.repositories import find_worktree_root, resolve_git_file
 
-    start = os.path.realpath(os.curdir)
-    folder = os.path.realpath(os.path.dirname(path) or os.curdir)
+    start = identify_path(os.curdir)
+    folder = identify_path(os.path.dirname(path) or os.curdir)
     top = find_worktree_root(folder)
     try:
         repository = None if top is None else resolve_git_file(os.path.join(top, ".git"))
@@ -137,8 +138,8 @@ def find_in_main_work_tree(path: str) -> str | None:
         return None
     if top is None or repository is None or os.path.basename(repository) != ".git":
         return None
-    main = os.path.join(os.path.dirname(repository), os.path.relpath(folder, top), os.path.basename(path))
-    return os.path.relpath(main, start)
+    main = os.path.join(os.path.dirname(repository), make_relative_path(folder, top), os.path.basename(path))
+    return make_relative_path(main, start)
 
 
 def _summarize_counts(
@@ -214,7 +215,7 @@ def describe_place(place: str) -> str:
     if source == "store" and colon and place.endswith(")"):
         return f"{describe_store(store)} ({ref})"
     if os.path.isabs(place):  # a dotenv file
-        return os.path.relpath(place)
+        return format_path(place)
     return f"the environment ({detail})" if source == "env" and detail.startswith("$") else place
 
 

@@ -32,6 +32,7 @@ from ..errors import (
 from ..flow import Deadline, Flow
 from ..model import Secret
 from ..model.fields import InvalidValueError
+from ..model.paths import format_path, identify_path
 from ..model.settings import DELIVERED_VARIABLE, FORWARDED_STORE, HOOK_STATE, Settings
 from ..operations import Operations
 from .delivery import check_declared
@@ -171,7 +172,7 @@ class Resolver:
         for folder in self.manifest.members:
             if folder.startswith(below) and os.path.isdir(folder):
                 member = self.open_directory(folder, None)
-                if any(table.directory == os.path.realpath(folder) for table in member.manifest.dotenvs):
+                if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
                     yield member
 
     def is_inherited(self, name: str) -> bool:
@@ -180,7 +181,7 @@ class Resolver:
 
     def exclude_served_file(self, path: str) -> None:
         """Note a file of the values that this process serves itself, so that none is looked for in it."""
-        self._sources.served_path = os.path.realpath(path)
+        self._sources.served_path = identify_path(path)
         for layout in self.dotenv.layouts:
             layout.ignored = self._sources.served_path
 
@@ -349,8 +350,7 @@ class Resolver:
             if name not in self.manifest.declarations and name in self.list_settings():
                 primary = self.dotenv.settings[name].find_primary_file(name)
                 raise ArgumentValueError(
-                    f"{name} is a setting in {primary and os.path.relpath(primary.path)}, and not declared in "
-                    "the manifest",
+                    f"{name} is a setting in {primary and format_path(primary.path)}, and not declared in the manifest",
                     hint=f"run `fw get {name}` to see its value, or edit the file to change it",
                 )
         check_declared(self.manifest, names)

@@ -13,6 +13,7 @@ from ..formats import keepass, registry, sops
 from ..formats.found import FoundValue
 from ..formats.recognition import detect_format
 from ..model import Secret
+from ..model.paths import identify_path
 from ..system.files.descriptor import FileErrors
 from ..system.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
 
@@ -85,7 +86,7 @@ def read_value_file(
 
     def work() -> tuple[str | None, bytes]:
         raw, regular = read_user_file(filename, CREDENTIALS_FILE, deadline)
-        return (os.path.realpath(filename) if regular and filename != STDIN else None), raw
+        return (identify_path(filename) if regular and filename != STDIN else None), raw
 
     path, raw = yield Work(work, deadline)
     title = describe_path(filename)

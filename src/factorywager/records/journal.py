@@ -14,6 +14,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from ..model import Ref, Secret
 from ..model.home import user_home
+from ..model.paths import identify_path
 from ..model.stored_format import StoredFormat
 
 Item = TypeVar("Item")
@@ -195,7 +196,7 @@ def encode_current_home() -> Secret:
 
 def _resolve_home() -> str:
     home = user_home()
-    return "" if home is None else os.path.realpath(home)
+    return "" if home is None else identify_path(home)
 
 
 def get_owning_ref(protected: Mapping[str, Ref], name: str) -> Ref:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ..cli.output import STDOUT
 from ..errors import ArgumentValueError
+from ..model.paths import format_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,7 +32,7 @@ def reject_redirection_to_input(resolver: Resolver, output_option: str) -> None:
         return
     if not stat.S_ISREG(output.st_mode) or (path := _find_input(resolver, output)) is None:
         return
-    name = os.path.relpath(path)
+    name = format_path(path)
     instead = f"use `{output_option.format(name)}` instead of redirecting"
     if output.st_size:
         raise ArgumentValueError(f"cannot append to {name}, because the values are read from it", hint=instead)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ..model.named_tuple import NamedTuple
+from ..model.paths import identify_path
 from ..model.settings import is_wsl
 from ..model.wsl import build_wslenv
 from ..project.delivery_record import encode_delivery_record
@@ -261,7 +262,7 @@ def _may_be_windows_program(name: str) -> bool:
     from ..system.files.modes import ignores_modes
 
     path = which(name) or name
-    return os.path.realpath(path).lower().endswith(".exe") or ignores_modes(path)
+    return identify_path(path).lower().endswith(".exe") or ignores_modes(path)
 
 
 def _share_with_windows(

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ..cli.output import is_new_notice
 from ..errors import FactoryWagerError
 from ..model.home import user_home
+from ..model.paths import identify_path
 from ..model.settings import has_broker_address
 from ..project.location import get_current_directory
 from ..system.files.reading import read_regular_file
@@ -65,7 +66,7 @@ def _explain_no_values(project: Project | None) -> str:
         advice = f"run `fw import` to import the secrets in {file}"
     elif apps := [path for pattern in _APP_DOTENV_GLOBS for path in glob(pattern)]:
         app = os.path.dirname(min(apps))
-        is_home = os.path.realpath(os.curdir) == os.path.realpath(user_home() or os.sep)
+        is_home = identify_path(os.curdir) == identify_path(user_home() or os.sep)
         if not is_home and any(map(os.path.exists, (".git", "package.json"))):
             advice = f"run `fw import` here to import the secrets of {app} and any other apps"
         else:  # `import` searches the folders only in a project

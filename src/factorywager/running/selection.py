@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
+from ..model.paths import format_path
 from ..project.delivery import list_deliverable
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class VariableSelection:
             base, known = layout.resolve_path(".env"), {*self.resolver.list_settings(), *layout.table.variables}
             file = None if ".env" in layout.table.files else layout.read_file(base)
             if file is not None and (skipped := [name for name in file.lines if name not in known]):
-                relative_path = os.path.relpath(base)
+                relative_path = format_path(base)
                 warn(
                     f"skipped {', '.join(skipped)} in {relative_path}; to include that file, add it to `files` "
                     "under [dotenv]"

@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
+from ..model.paths import format_path
 from ..model.settings import BROKER
 from ..system.files.reading import read_regular_file
 
@@ -45,7 +46,7 @@ def find_unguarded_files(directories: Iterable[str]) -> list[str]:
                 else:
                     is_served = sys.platform == "darwin" and "env" in entry.name and stat.S_ISFIFO(entry.stat().st_mode)
                 if is_served:
-                    found.append(os.path.relpath(entry))
+                    found.append(format_path(entry))
     return found
 
 

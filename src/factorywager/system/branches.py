@@ -11,6 +11,7 @@ from typing import Final
 from ..errors import PlatformError
 from ..flow import Deadline
 from ..model.named_tuple import NamedTuple
+from ..model.paths import make_relative_path
 from .files.reading import may_be_planted
 from .git import git_command
 from .processes import RunProcess
@@ -39,7 +40,7 @@ class Branch(NamedTuple):
 
     def format_blob_name(self, path: str) -> str:
         """A file of the worktree as git names it on this branch."""
-        return f"{self.ref}:{os.path.relpath(path, self.worktree).replace(os.sep, '/')}"
+        return f"{self.ref}:{make_relative_path(path, self.worktree).replace(os.sep, '/')}"
 
     def list_ref_files(self) -> list[str]:
         """Return the paths of which at least one changes when the branch moves (gitrepository-layout(5))."""

@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
+from ..model.paths import identify_path
 from .processes import Command, find_program
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     from ..errors import PlatformError
     from .processes import RunProcess
 
-    directory, name = os.path.split(os.path.realpath(path))
+    directory, name = os.path.split(identify_path(path))
     try:
         command = git_command("cat-file", "blob", f"HEAD:./{name}")._replace(directory=directory)
         finished = yield RunProcess(command, deadline, max_output=_MAX_FILE_SIZE)
@@ -80,7 +81,7 @@ def _ask_about_file(path: str, deadline: Deadline, *arguments: str) -> Flow[int 
     from ..errors import PlatformError
     from .processes import RunProcess
 
-    directory, name = os.path.split(os.path.realpath(path))
+    directory, name = os.path.split(identify_path(path))
     try:
         finished = yield RunProcess(git_command(*arguments, "--", name)._replace(directory=directory), deadline)
     except PlatformError:
@@ -98,7 +99,7 @@ def reject_tracked(path: str) -> None:
     from ..flow import Deadline
     from .processes import RunProcess
 
-    directory, name = os.path.split(os.path.realpath(path))  # a link leads to the file that will hold them
+    directory, name = os.path.split(identify_path(path))  # a link leads to the file that will hold them
     try:
         command = git_command("--literal-pathspecs", "ls-files", "--error-unmatch", "--", name)._replace(
             directory=directory

@@ -11,6 +11,7 @@ from urllib.parse import unquote_to_bytes
 from ..errors import CanceledError, DeadlineError, PlatformError
 from ..flow import Deadline
 from ..model import Secret
+from ..model.paths import identify_path
 from .child import ChildProcess
 from .processes import Command
 from .trusted_programs import find_installed, find_recorded, list_trusted_directories
@@ -41,7 +42,7 @@ def list_pinentries(recorded: str | None) -> list[str]:
     found += [find_recorded(name, None) for name in _NAMES]
     unique: dict[str, str] = {}
     for path in filter(None, found):
-        unique.setdefault(os.path.realpath(path), path)
+        unique.setdefault(identify_path(path), path)
     return list(unique.values())
 
 

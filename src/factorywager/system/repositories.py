@@ -6,6 +6,7 @@ import os
 from typing import Final
 
 from ..model.home import user_home
+from ..model.paths import identify_path
 from .files.reading import read_regular_file
 
 REPOSITORY_ENTRIES: Final = frozenset({"HEAD", "objects", "refs"})  # in every repository, bare or not
@@ -35,7 +36,7 @@ def list_search_path(directory: str) -> list[str]:
     """
     if not directory:
         return []
-    found, last = [directory], find_worktree_root(directory) or os.path.realpath(user_home() or os.sep)
+    found, last = [directory], find_worktree_root(directory) or identify_path(user_home() or os.sep)
     while found[-1] not in (last, os.path.dirname(found[-1])):
         found.append(os.path.dirname(found[-1]))
     return found

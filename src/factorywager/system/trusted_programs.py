@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from ..errors import PlatformError
+from ..model.paths import identify_path
 from .processes import find_program
 
 _SYSTEM: Final = (
@@ -61,7 +62,7 @@ def _find_in(name: str, directories: list[str]) -> str | None:
 def _is_trusted(directory: str, projects: list[Path]) -> bool:
     if not os.path.isabs(directory):
         return False
-    forms = (Path(os.path.normpath(directory)), Path(os.path.realpath(directory)))
+    forms = (Path(os.path.normpath(directory)), Path(identify_path(directory)))
     return not any("node_modules" in form.parts or any(map(form.is_relative_to, projects)) for form in forms)
 
 
@@ -71,7 +72,7 @@ def _list_projects() -> list[Path]:
         current = Path(os.getcwd())
     except OSError:  # it was deleted
         return []
-    home = Path(os.path.realpath(os.path.expanduser("~")))
+    home = Path(identify_path(os.path.expanduser("~")))
     return [
         directory
         for directory in (current, *current.parents)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import StoreError
 from ...model.home import records_directory
+from ...model.paths import identify_path
 from ...model.stored_format import StoredFormat
 from ...records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
 from ...system.files.private import make_private_directory, remove, try_remove
@@ -91,7 +92,7 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
         covered |= index or set()
         largest = max(largest, size)
     with suppress(StoreError, OSError):
-        local_backups.record_spared(store, os.path.realpath(folder), spared[0] if spared else None)
+        local_backups.record_spared(store, identify_path(folder), spared[0] if spared else None)
     return PruneResult(removed[::-1], spared)
 
 

@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
+from ...model.paths import identify_path
 from ...system.files.reading import read_regular_file
 
 
@@ -26,7 +27,7 @@ def list_configured_ca_files(environment: Mapping[str, str]) -> Iterator[str]:
     }
     for file, key in files.items():
         with suppress(OSError):
-            text = os.fsdecode(read_regular_file(os.path.realpath(file), 1 << 20))
+            text = os.fsdecode(read_regular_file(identify_path(file), 1 << 20))
             for value in re.findall(rf"""(?m)^\s*{key}\s*=\s*["']?([^"'\r\n]+)""", text):
                 path = re.sub(r"^(?:~|\$\{HOME\})(?=/)", lambda _: home, value.strip())
                 if os.path.isabs(path):

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from ...errors import AccessDeniedError, ArgumentValueError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret
+from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ...operations import Operations
 from ...operations.follow import follow, reject_reserved_service
@@ -76,7 +76,7 @@ def add_variables(
         except NotFoundError as error:
             if warn is None:
                 raise
-            warn(f"{os.path.relpath(resolver.project.directory)}: {error.message}")
+            warn(f"{format_path(resolver.project.directory)}: {error.message}")
         for service in manifest.services:
             yield from list_stored(snapshot, operations, service)
         for name, outcome in outcomes.items():

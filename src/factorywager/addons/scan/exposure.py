@@ -10,6 +10,7 @@ from typing import Final
 
 from ...errors import PlatformError
 from ...flow.time_slices import Steps
+from ...model.paths import identify_path
 from .finding import Finding
 from .program_output import read_git_output
 
@@ -74,7 +75,7 @@ class _PermissionCache:
     def _of(self, path: str) -> Exposure | None:
         if os.name == "nt":
             return None
-        real_path = os.path.realpath(path)
+        real_path = identify_path(path)
         try:
             is_open = os.stat(real_path).st_mode & stat.S_IROTH and self._is_passable(os.path.dirname(real_path))
         except OSError:

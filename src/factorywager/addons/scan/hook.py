@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from ...errors import ArgumentValueError, ConflictError, FactoryWagerError
 from ...flow import Deadline, Flow, Work
+from ...model.paths import identify_path
 from ...model.settings import Settings
 from ...system.files.exchange import read_if_exists
 from ...system.files.private import make_public_directory
@@ -221,7 +222,7 @@ def _locate_hooks() -> Flow[_HookLocation]:
     *others, active = (Path(os.path.normpath(Path(top, each))) for each in (f"{common}/hooks", *chosen.splitlines()))
     is_husky = active.name == "_" and active.parent.name == ".husky"  # husky 9; every install recreates its `_`
     directory = active.parent if is_husky else active
-    real = Path(os.path.realpath(directory))  # .git/hooks may be a link into the work tree
+    real = Path(identify_path(directory))  # .git/hooks may be a link into the work tree
     start = next((each for each in (real, *real.parents) if os.path.isdir(each)), real)
     status, _ = yield from _ask_git("-C", str(start), "check-ignore", "--quiet", str(real / STAGES[0]))
     inside = directory.is_relative_to(common) or directory.is_relative_to(top)

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import identify_path
 from ...records.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ class CanonicalPaths:
     def _of_directory(self, directory: str) -> str:
         known = self._directories.get(directory)
         if known is None:
-            real_path = Path(os.path.realpath(directory or "."))
+            real_path = Path(identify_path(directory or "."))
             top = next((path for path in (real_path, *real_path.parents) if (path / ".git").exists()), None)
             known = real_path.as_posix() if top is None else real_path.relative_to(top).as_posix()
             known = "" if known == "." else f"{known.rstrip('/')}/"

@@ -10,6 +10,7 @@ from typing import Final
 from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
 from ...flow import Flow
 from ...model import Ref, Secret, __version__
+from ...model.paths import identify_path
 from ...model.reference import SCHEME
 from ...model.settings import FORWARDED_STORE, Settings, is_behind_broker
 from ...operations import Operations
@@ -37,13 +38,13 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
     """Yield the directories that may have a project: the nearest above each path, and all below it, unless excluded."""
     rules, virtual = ExclusionRules(exclude, rule_files, Findings()), list_virtual_devices()
     for path in filter(os.path.exists, paths):
-        if (nearest := _find_above(os.path.realpath(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
+        if (nearest := _find_above(identify_path(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
         rules.set_root(path)
         for directory, subdirectories, files in walk_directory(path):
             rules.enter_directory(directory, set(files))
             if has_manifest(directory, set(files)):
-                yield os.path.realpath(directory)
+                yield identify_path(directory)
             subdirectories[:] = [
                 name
                 for name in sorted(subdirectories)

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...detection.samples import has_issued_token, is_default_password
 from ...errors import PlatformError
 from ...flow.time_slices import Steps
+from ...model.paths import format_path, identify_path
 from ...project.dotenv.committed_examples import (
     LIST_TREE,
     READ_BLOBS,
@@ -105,7 +106,7 @@ def find_keys_in_examples(
     `import` leaves such values, so the store does not have them.
     """
     keys = {}
-    reported = {os.path.realpath(finding.target.path) for finding in found}
+    reported = {identify_path(finding.target.path) for finding in found}
     for top in list_worktree_roots(paths):
         repository = os.path.join(top, ".git")
         blobs = yield from _list_examples("HEAD", repository)
@@ -114,17 +115,17 @@ def find_keys_in_examples(
         rules = CommittedRules(("HEAD",), output, Findings(), exclude, fwignore=fwignore)
         for name, blob in blobs.items():
             path = os.path.normpath(os.path.join(top, name))
-            if path in reported or not any(is_within(path, os.path.realpath(each)) for each in paths):
+            if path in reported or not any(is_within(path, identify_path(each)) for each in paths):
                 continue
             variables = CommittedExamples({name: contents.get(blob, b"")}).list_possible_keys()
             if variables and not (yield from rules.find_excluders([name])):
-                keys[os.path.relpath(path)] = variables
+                keys[format_path(path)] = variables
     return keys
 
 
 def list_worktree_roots(paths: Iterable[str]) -> list[str]:
     """The top folders of the repositories that these paths are in."""
-    roots = (find_worktree_root(os.path.realpath(path)) for path in paths if os.path.exists(path))
+    roots = (find_worktree_root(identify_path(path)) for path in paths if os.path.exists(path))
     return list(dict.fromkeys(filter(None, roots)))
 
 

@@ -15,6 +15,7 @@ from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...flow.time_slices import Steps, run_in_slices
 from ...model import Ref
 from ...model.home import user_home
+from ...model.paths import identify_path
 from ...project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from ...records import keys
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
@@ -314,7 +315,7 @@ def _check_examples(
     """Drop the findings of sample values, and note the keys in examples that nothing else reports."""
     findings = scanner.findings
     enclosing = [os.path.join(top, ".git") for top in list_worktree_roots(scope.paths)]
-    git_directories = list(dict.fromkeys(map(os.path.realpath, [*enclosing, *repositories])))
+    git_directories = list(dict.fromkeys(map(identify_path, [*enclosing, *repositories])))
     dropped = yield from drop_samples(scanner, scope.stage, git_directories, project_refs)
     if scope.baseline is None:
         findings.keys_in_examples = yield from find_keys_in_examples(

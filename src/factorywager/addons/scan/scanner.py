@@ -12,6 +12,7 @@ from ...detection.tokens import identify_token_in_buffer
 from ...flow.time_slices import Steps
 from ...matching.copies import UNKNOWN, Hit
 from ...matching.forms import KEY_LINE_KIND
+from ...model.paths import identify_path
 from ...records.fingerprints import SHOWN_DIGITS
 from .finding import MAX_LISTED, Finding, Findings, HitLocation, ScanTarget
 from .identity import CanonicalPaths, make_keyless_id
@@ -299,7 +300,7 @@ class Scanner:
 def _is_original(stored: StoredValue, target: ScanTarget) -> bool:
     """Whether this is where the project gets the value from: its source file, or a process's environment."""
     if stored.file is not None:
-        return target.place == "file" and os.path.realpath(target.path) == os.path.realpath(stored.file)
+        return target.place == "file" and identify_path(target.path) == identify_path(stored.file)
     return stored.sources == ("env",) and target.place == "process" and target.path.endswith("/environ")
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...errors import ConflictError
+from ...model.paths import format_path
 from . import current
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ class DeclarationRemoval(NamedTuple):
         with keep_permission(self.variable, session.settings.profiles):
             self.change.write(dry_run=session.dry_run)
         removed = "Would remove" if session.dry_run else "Removed"
-        note = f"{removed} {self.variable} from {os.path.relpath(self.change.path)}."
+        note = f"{removed} {self.variable} from {format_path(self.change.path)}."
         if self.layout is None:
             return [note]
         from .unlinking import remove_links

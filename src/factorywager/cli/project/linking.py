@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...project.dotenv.hiding import find_hiding_line
 from ...project.dotenv.linking import is_fresh, list_editable_files, plan_links, plan_references
@@ -59,7 +59,7 @@ def link_variables(
         ):
             change.write()
             session.output.note(
-                f"Updated {os.path.relpath(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
+                f"Updated {format_path(change.path)} to use the stored {join_first(names, _MAX_NAMES)}."
             )
             has_linked = True
             if files[0].mode is not None:
@@ -81,7 +81,7 @@ def _relink_base_files(session: Session, resolver: Resolver, names: Collection[s
             for change, relinked in plan_references(layout, {name: values.get(name, "") for name in comments}):
                 change.write()
                 session.output.note(
-                    f"Updated {os.path.relpath(change.path)}, so that your dotenv loader chooses the value of "
+                    f"Updated {format_path(change.path)}, so that your dotenv loader chooses the value of "
                     f"{join_first(relinked, _MAX_NAMES)}. A command without a loader needs `fw run --only NAME`."
                 )
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
+from ...model.paths import format_path
 from ...project.dotenv.linking import plan_edit
 from ...project.dotenv.rewriting import remove_link, rename_link
 from ...project.dotenv.values import list_used_variables
@@ -25,7 +25,7 @@ def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every
         file for file in files if _edit_file(session, layout, file, variable, lambda raw: remove_link(raw, variable))
     ]
     verb = "Would remove" if session.dry_run else "Removed"
-    return [f"{verb} the line of {variable} from {os.path.relpath(file.path)}." for file in edited]
+    return [f"{verb} the line of {variable} from {format_path(file.path)}." for file in edited]
 
 
 def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, entry: str) -> list[str]:
@@ -35,7 +35,7 @@ def rename_links(session: Session, layout: DotenvLayout, old: str, new: str, ent
         file for file in files if _edit_file(session, layout, file, old, lambda raw: rename_link(raw, old, new, entry))
     ]
     verb = "Would rename" if session.dry_run else "Renamed"
-    return [f"{verb} {old} to {new} in {os.path.relpath(file.path)}." for file in edited]
+    return [f"{verb} {old} to {new} in {format_path(file.path)}." for file in edited]
 
 
 def _list_selected_files(layout: DotenvLayout) -> list[DotenvFile]:
@@ -54,9 +54,7 @@ def _edit_file(
             return False
         change.write(dry_run=session.dry_run)
     except FactoryWagerError as error:
-        session.output.warning(
-            f"could not change the line of {variable} in {os.path.relpath(file.path)}: {error.message}"
-        )
+        session.output.warning(f"could not change the line of {variable} in {format_path(file.path)}: {error.message}")
         return False
     if file.mode is None:  # a profile inherits the variable
         _warn_of_uses(session, layout, variable)

@@ -7,12 +7,12 @@ command gets it without asking.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
+from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...model.settings import Settings
 from ...model.standard_names import variable_for_name
@@ -144,7 +144,7 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
     if manifest is None or not manifest.members:
         return
     for variable in filter(None, (naming.find_variable(session, ref) for ref in refs)):
-        apps = [os.path.relpath(app.directory) for app in naming.list_apps_declaring(session, variable)]
+        apps = [format_path(app.directory) for app in naming.list_apps_declaring(session, variable)]
         if apps:
             session.output.warning(
                 f"{variable} keeps its own value in {', '.join(apps)} when you use `fw run` there; to change it, "

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from ...errors import ConflictError
+from ...model.paths import format_path
 from ...model.ref import variable_to_entry_name
 from ...project.inventory import take_inventory
 from ..project import current
@@ -119,7 +119,7 @@ def _offer_undeclaring(session: Session, name: str) -> bool:
     with suppress(ConflictError):  # the warning's command explains it
         removal = plan_removal(session, name, hint="")
         if session.prompts.confirm(
-            f"`fw run` requires {name}. Also remove it from {os.path.relpath(removal.change.path)}?"
+            f"`fw run` requires {name}. Also remove it from {format_path(removal.change.path)}?"
         ):
             for note in removal.apply(session):
                 session.output.note(note)

@@ -17,6 +17,7 @@ from time import monotonic
 from typing import Final
 
 from ...errors import ArgumentValueError, PlatformError, TooLongError
+from ...model.paths import identify_path
 from ...system.files.descriptor import add_line_ending, find_value_span
 from ...system.files.reading import read_regular_file
 from ...system.launch import NotStartedError, Program
@@ -123,7 +124,7 @@ class Editor:
         from shutil import which
 
         program = which(self.program, path=self._environment.get("PATH")) or self.program
-        names = [os.path.normcase(os.path.basename(each)) for each in (program, os.path.realpath(program))]
+        names = [os.path.normcase(os.path.basename(each)) for each in (program, identify_path(program))]
         known = (make_options for name in names for prefix, make_options in _OPTIONS.items() if name.startswith(prefix))
         make_options = next(known, None)
         return () if make_options is None else make_options(folder)

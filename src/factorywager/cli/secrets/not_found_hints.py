@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ...errors import FactoryWagerError
 from ...model import Ref
 from ...model.home import records_directory
+from ...model.paths import identify_path
 from ...model.ref import format_ref_arguments, variable_to_entry_name
 from ...model.settings import DEFAULT_SERVICE
 from ...project.location import get_current_directory
@@ -87,7 +88,7 @@ def _find_migrated_service(session: Session) -> str | None:
 
     operations = session.operations.internally("migrations")
     operations.interactive = False
-    folder = os.path.realpath(get_current_directory())
+    folder = identify_path(get_current_directory())
     earlier = find_migrated_service(folder, session.run(read_journals(operations)))
     return None if earlier == DEFAULT_SERVICE else earlier
 

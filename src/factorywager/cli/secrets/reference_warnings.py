@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError, UnavailableError
 from ...model.home import default_vault_directory
+from ...model.paths import identify_path
 
 if TYPE_CHECKING:
     from ...model import Ref
@@ -85,4 +86,4 @@ def _is_imported(session: Session, file: str) -> bool:
     except FactoryWagerError:  # an invalid manifest does not stop a deletion
         return False
     tables = () if manifest is None else manifest.dotenvs
-    return any(os.path.realpath(os.path.join(each.directory, name)) == file for each in tables for name in each.files)
+    return any(identify_path(os.path.join(each.directory, name)) == file for each in tables for name in each.files)

@@ -6,11 +6,11 @@ the shared service or under another spelling. A script that removes a leaked val
 
 from __future__ import annotations
 
-import os
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
+from ...model.paths import format_path
 from ..project import current
 from . import naming
 
@@ -85,7 +85,7 @@ def is_place_of(session: Session, place: ValueLocation, ref: Ref) -> bool:
 def advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
     """A place as a message names it, and how to remove its value."""
     if place.operations is None or place.ref is None:
-        where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+        where = format_path(place.description) if place.kind == "dotenv" else place.description
         return where, "change or remove it there"
     return f"{place.ref} (store: {place.operations.name})", _advise_deleting(session, place.operations.name, place.ref)
 

@@ -9,6 +9,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
+from ...model.paths import format_path
 from ...project.inventory import take_inventory
 from ...project.manifest.conversion import accepts_any_text, is_delivered_as_stored
 from ...project.outcome import ValueStatus, wipe_outcomes
@@ -155,7 +156,7 @@ def _find_development_file(layout: DotenvLayout, name: str) -> str | None:
         if file.mode == _DEVELOPMENT and os.path.dirname(file.path) == layout.table.directory:
             is_stored = file.lines[name].refers_to_store
             fix = f"run `fw set {name} --profile {_DEVELOPMENT}`" if is_stored else "change or remove that line"
-            return f"commands that load {os.path.relpath(file.path)} still take {name} from there; {fix}"
+            return f"commands that load {format_path(file.path)} still take {name} from there; {fix}"
     return None
 
 

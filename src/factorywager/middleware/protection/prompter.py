@@ -11,6 +11,7 @@ from typing import Final, TypeVar
 from ...errors import AuthenticationError, LockedError, PlatformError
 from ...flow.request import pause_deadlines
 from ...model import Secret
+from ...model.paths import identify_path
 from ...model.plurals import join_first
 from ...model.ref import HELPERS_SERVICE, escape_text
 from ...model.settings import has_display
@@ -219,7 +220,7 @@ def _describe_directory() -> str:
         directory = os.getcwd()
     except OSError:
         return "a deleted directory"
-    home = os.path.realpath(os.path.expanduser("~"))
+    home = identify_path(os.path.expanduser("~"))
     return f"~{directory[len(home) :]}" if f"{directory}{os.sep}".startswith(f"{home}{os.sep}") else directory
 
 

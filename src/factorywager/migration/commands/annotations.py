@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from ...model.named_tuple import NamedTuple
+from ...model.paths import identify_path, make_relative_path
 
 _LOCATION: Final = re.compile(r"(.+?):([0-9]+)(?::([0-9]+))?")
 _PROBLEM: Final = re.compile(r"(?m)^ *(\S.*?:[0-9]+:[0-9]+): (.+)$")
@@ -48,9 +49,9 @@ def annotate_manifest_problems(message: str) -> Iterator[Annotation]:
 def _relative_to_workspace(file: str) -> str:
     """Return a path relative to the checkout, which is how GitHub identifies files."""
     base = os.environ.get("GITHUB_WORKSPACE")
-    path = os.path.realpath(file)
-    base = os.path.realpath(base) if base else None
-    return os.path.relpath(path, base) if base is not None and path.startswith(base + os.sep) else file
+    path = identify_path(file)
+    base = identify_path(base) if base else None
+    return make_relative_path(path, base) if base is not None and path.startswith(base + os.sep) else file
 
 
 def _escape_data(text: str) -> str:

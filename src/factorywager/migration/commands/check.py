@@ -26,6 +26,7 @@ from ...cli.results import Result, Table
 from ...cli.session import Session
 from ...cli.terminal.progress import make_scan_progress
 from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ...model.paths import format_path
 from ...model.plurals import format_count
 from ...model.ref import escape_text
 from ...project.requirement import describe_problem, describe_search, format_profile_command
@@ -139,10 +140,10 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
                 outcomes = session.run(member.predict_run(member.dotenv.layouts[-1].table.variables))
                 member.require(outcomes, is_for_run=False)
                 if delivery_error := session.run(try_delivery(member, outcomes, warnings)):
-                    delivery_error.message = f"{os.path.relpath(member.project.directory)}: {delivery_error.message}"
+                    delivery_error.message = f"{format_path(member.project.directory)}: {delivery_error.message}"
                     return count, delivery_error
         except FactoryWagerError as error:
-            folder = os.path.relpath(member.project.directory)
+            folder = format_path(member.project.directory)
             setup, check = (format_profile_command(member.manifest, each) for each in ("setup", "check"))
             error.message = f"{folder}: {error.message}"
             error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
@@ -231,7 +232,7 @@ def _advise_declaring(manifest: Manifest) -> str:
 
 def _find_manifest_directory(session: Session) -> str:
     """The directory of the nearest manifest, from the current one."""
-    return os.path.relpath(current.project(session).directory)
+    return format_path(current.project(session).directory)
 
 
 class _CheckReport:

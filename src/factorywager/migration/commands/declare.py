@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ...errors import ConflictError
 from ...formats.found import ValueOrigin
 from ...model import Ref
+from ...model.paths import identify_path
 from ...project.manifest_file import ManifestChange, find_nearest_manifest
 from ...project.needs.declaration_drafts import DeclarationDrafts, is_declarable
 from ..selection import list_sources
@@ -102,7 +103,7 @@ def _list_other_files(
 ) -> list[str]:
     """The files of the project that have secrets, without those that were read."""
     paths = {each.path for each in sources}
-    return [file for file in draft.files if os.path.realpath(os.path.join(destination.folder, file)) not in paths]
+    return [file for file in draft.files if identify_path(os.path.join(destination.folder, file)) not in paths]
 
 
 def write_initial_manifest(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...cli.project import current
 from ...errors import ArgumentValueError, NotFoundError
 from ...formats import dotenv
+from ...model.paths import format_path, identify_path
 from ...project import folder_services
 from ...project.dotenv.file_names import parse_profile
 from ...project.location import may_have_project
@@ -68,7 +69,7 @@ def find_destination(
     Raises:
         ArgumentValueError: the manifest is not valid, or lacks the files' profile; or they have several services.
     """
-    cwd = os.path.realpath(os.curdir)
+    cwd = identify_path(os.curdir)
     if not session.has_named_service and (named_service := find_tool_service(sources)) is not None:
         return MigrationDestination(named_service, session.settings.service, cwd)
     folder = find_common_folder([source.path for source in sources if source.path is not None])
@@ -145,7 +146,7 @@ def _advise_on_conflict(folder: str, cwd: str, *, is_new: bool) -> str:
     return (
         options_hint
         if folder == cwd
-        else f"run the command in {os.path.relpath(folder)} to store its secrets separately, or {options_hint}"
+        else f"run the command in {format_path(folder)} to store its secrets separately, or {options_hint}"
     )
 
 
@@ -181,7 +182,7 @@ def _is_subproject(
     """
     if find_manifest_in(folder) is not None or services.previous == project.manifest.service:
         return False
-    if _has_task_files(folder) or folder != os.path.realpath(os.curdir):
+    if _has_task_files(folder) or folder != identify_path(os.curdir):
         return _has_task_files(folder)
     names = [found.key for source in sources for found in source.values if found.key in project.manifest.declarations]
     resolver = current.create_resolver(session, project)

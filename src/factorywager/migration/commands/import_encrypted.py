@@ -12,6 +12,7 @@ from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.dangerous_variables import is_dangerous
+from ...model.paths import format_path, identify_path
 from ...model.plurals import format_count
 from ...model.ref import escape_text
 from ...project.sops_decryption import decrypt_file
@@ -103,7 +104,7 @@ def _find_folder(sources: Sequence[ValueFile]) -> str:
     Raises:
         ArgumentValueError: the files belong to several apps.
     """
-    cwd = os.path.realpath(os.curdir)
+    cwd = identify_path(os.curdir)
     project = find_project(cwd)
     root = cwd if project is None else project.directory
     folders = {find_app_folder(locate_file(source.given_path or ""), cwd) for source in sources}
@@ -142,11 +143,11 @@ def _summarize(
     yield f"Would copy {summary}." if dry_run else f"Copied {summary}, and left {files} unchanged."
     yield from describe_replaced(plan.jobs.values(), job_progresses, dry_run=dry_run)
     if plan.manifest is not None:
-        path = os.path.relpath(plan.manifest.path)
+        path = format_path(plan.manifest.path)
         yield f"Would write {path}." if dry_run else f"Wrote {path}. It contains no secrets, so commit it."
     if dry_run:
         return
-    option, folder = session.store_option, os.path.relpath(plan.target.folder)
+    option, folder = session.store_option, format_path(plan.target.folder)
     profile = "" if None in plan.jobs else f" --profile {next(iter(plan.jobs))}"
     where = "" if set(folder.split(os.sep)) <= {os.curdir, os.pardir} else f"  (in {folder})"
     yield ""

@@ -15,6 +15,7 @@ from ...cli.statuses import EXIT_FOUND
 from ...cli.terminal import progress as line
 from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
+from ...model.paths import identify_path
 from ...model.plurals import format_count
 from ...model.ref import escape_text
 from ...model.shell import join_arguments
@@ -71,7 +72,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
         require_program()
     job_progresses, failure = [MigrationProgress() for _ in active], None
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
-        paths = {os.path.realpath(plan.config.given_path) for plan in plans}
+        paths = {identify_path(plan.config.given_path) for plan in plans}
         migrate.check_interrupted(session, paths, session.run(migrations.list_journals()))
         for plan in plans:
             _print_findings(session, plan)
@@ -106,7 +107,7 @@ def import_mcp(session: Session, options: McpOptions, *, may_ask: bool) -> Resul
 
 def _read_files(session: Session, names: Sequence[str]) -> list[tuple[McpConfig, bytes]]:
     files = []
-    for name in {os.path.realpath(name): name for name in names}.values():
+    for name in {identify_path(name): name for name in names}.values():
         raw = session.run(value_files.read_raw(name, Deadline(session.options.timeout)))
         if not is_mcp_file(name):
             raise ArgumentValueError(
@@ -194,7 +195,7 @@ def _make_document(session: Session, plans: Sequence[McpPlan], job_progresses: S
             {
                 "file": plan.config.given_path,
                 "format": "toml" if plan.config.is_toml else "json",
-                "outcome": "replaced" if os.path.realpath(plan.config.given_path) in changed else "kept",
+                "outcome": "replaced" if identify_path(plan.config.given_path) in changed else "kept",
             }
             for plan in plans
         ],

@@ -14,6 +14,7 @@ from ...flow import Deadline
 from ...formats.document import DUPLICATES_STAY_REMARK
 from ...formats.found import FoundValue
 from ...model.op_references import OP_UNRESOLVED
+from ...model.paths import format_path, identify_path
 from ...model.plurals import format_count
 from ...model.ref import describe_store, escape_text
 from ...model.shell import chain_commands, join_arguments, quote_argument
@@ -196,7 +197,7 @@ class ImportReport:
             change = self.batch.manifests.get(target.folder) if is_new else None
             if change is not None and self._session.run(read_committed_file(change.path, deadline)) is not None:
                 yield (
-                    f"{os.path.relpath(change.path)} gets a [dotenv] table, which fw rejects before release 1.4.0; "
+                    f"{format_path(change.path)} gets a [dotenv] table, which fw rejects before release 1.4.0; "
                     f"ask your teammates to upgrade before you commit it"
                 )
 
@@ -243,7 +244,7 @@ class ImportReport:
             ]:
                 yield f"Values that are committed to git stay as defaults: {join_names(defaults)}"
         elif batch.manifests:
-            paths = [os.path.relpath(change.path) for change in batch.manifests.values()]
+            paths = [format_path(change.path) for change in batch.manifests.values()]
             subject = paths[0] if len(paths) == 1 else f"{len(paths)} factorywager.toml files"
             rest = (
                 "It contains no secrets, so commit it."
@@ -266,18 +267,18 @@ class ImportReport:
         if others and not self._only:
             yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
         if batch.jobs and not dry_run:
-            folder = os.path.relpath(batch.root.folder)
+            folder = format_path(batch.root.folder)
             for plan in self._waiting_plans:
-                app = "" if plan.target.folder == os.path.realpath(os.curdir) else os.path.relpath(plan.target.folder)
+                app = "" if plan.target.folder == identify_path(os.curdir) else format_path(plan.target.folder)
                 command = f"fw set NAME{self._session.store_option}"
                 yield f"Add a secret:        {chain_commands(command, directory=app and quote_argument(app))}"
             apps = [plan.target.folder for plan in batch.plans if plan.moves or plan.waiting]
             start = find_start_command(batch.root.folder)
             if len(apps) == 1 and (app_command := find_start_command(apps[0])) is not None:
-                folder, start = os.path.relpath(apps[0]), app_command
+                folder, start = format_path(apps[0]), app_command
             where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
             if not where and folder != os.curdir:
-                start = find_start_command(os.path.realpath(os.curdir))
+                start = find_start_command(identify_path(os.curdir))
             run = f"{format_run(self._session, apps)} -- {start or 'COMMAND'}"
             yield f"Start your app:      {chain_commands(run, directory=where)}"
             if deployed := self._find_production_files():

@@ -21,6 +21,7 @@ from ...cli.session import Session
 from ...cli.terminal.progress import make_scan_progress
 from ...errors import FactoryWagerError, StoreError
 from ...flow import Deadline
+from ...model.paths import format_path, identify_path
 from ...model.plurals import join_first
 from ...model.settings import DEFAULT_SERVICE
 from ...model.shell import quote_argument
@@ -51,7 +52,7 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[Initialized]:
-    directory = os.path.realpath(os.curdir)
+    directory = identify_path(os.curdir)
     reject_existing_manifest(directory)
     draft = draft_manifest(session, options, directory, options.files)
     parent_manifest = current.manifest(session)
@@ -151,7 +152,7 @@ def _propose_service(session: Session, directory: str) -> str | None:
 def describe_written_manifest(draft: InitialManifest, options: DryRunOptions) -> str:
     """A note about the manifest that was written."""
     count = "1 variable" if len(draft.declarations) == 1 else f"{len(draft.declarations) or 'no'} variables"
-    text = f"{'Would write' if options.dry_run else 'Wrote'} {os.path.relpath(draft.path)} with {count}."
+    text = f"{'Would write' if options.dry_run else 'Wrote'} {format_path(draft.path)} with {count}."
     unshared = draft.local_settings
     if not unshared:
         return text
@@ -182,7 +183,7 @@ def _build_result(draft: InitialManifest, options: Options, inherited: Sequence[
     return Result(
         lambda: {
             "schema_version": 1,
-            "path": os.path.relpath(draft.path),
+            "path": format_path(draft.path),
             "project": draft.project,
             "service": draft.service or draft.project,
             "variables": [

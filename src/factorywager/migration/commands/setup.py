@@ -26,6 +26,7 @@ from ...cli.secrets.naming import format_command, format_command_argument
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
+from ...model.paths import format_path
 from ...operations import checked
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
@@ -56,7 +57,7 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     with ExitStack() as stack:
         for member in () if options.names else resolver.open_members():
             stack.callback(member.close)
-            session.output.note(f"In {os.path.relpath(member.project.directory)}:")
+            session.output.note(f"In {format_path(member.project.directory)}:")
             setups.append(_set_up(session, options, member, only=member.dotenv.layouts[-1].table.variables))
         failures = [setup.find_failure() for setup in setups]
     stored = [{"name": name, "place": place} for setup in setups for name, place in setup.stored]

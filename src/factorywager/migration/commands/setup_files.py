@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...cli.project import current
 from ...cli.project.linking import link_variables
 from ...flow import Deadline
+from ...model.paths import format_path
 from ...project.dotenv.hiding import find_hidden_values
 from ...project.dotenv.linking import list_example_only, plan_blanks, plan_copies
 from ...project.dotenv.values import is_sample, list_used_variables
@@ -30,7 +30,7 @@ def copy_examples(session: Session, resolver: Resolver) -> bool:
         for example, change in plan_copies(layout):
             change.write(dry_run=session.dry_run)
             verb = "Would copy" if session.dry_run else "Copied"
-            session.output.note(f"{verb} {os.path.relpath(example)} to {os.path.relpath(change.path)}.")
+            session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}.")
             has_copied = True
     del resolver.dotenv
     return has_copied
@@ -76,7 +76,7 @@ def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]
     for layout in dotenv.layouts:
         if change := session.run(plan_blanks(layout, unused, Deadline(session.options.timeout))):
             change.write()
-            session.output.note(f"Added empty lines for the skipped secrets to {os.path.relpath(change.path)}.")
+            session.output.note(f"Added empty lines for the skipped secrets to {format_path(change.path)}.")
     del resolver.dotenv
 
 
@@ -96,9 +96,9 @@ def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[s
     """Name the variables that only an example file has, and return them.  Many are optional, so none is added."""
     found = []
     for path, example, names in (each for layout in layouts for each in list_example_only(layout)):
-        file = os.path.relpath(path)
+        file = format_path(path)
         session.output.note(
-            f"{os.path.relpath(example)} has {join_names(names)}, which {file} lacks. Add what you need to {file}, "
+            f"{format_path(example)} has {join_names(names)}, which {file} lacks. Add what you need to {file}, "
             f"then run `fw import` to store any secrets."
         )
         found += names

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...cli.project import current
 from ...errors import FactoryWagerError, NotFoundError
+from ...model.paths import format_path, identify_path
 from ...model.shell import quote_argument
 from ...project.dotenv.file_names import parse_profile
 from ...project.migrated.file_records import FileTreatment
@@ -67,8 +68,8 @@ class StartAdvice(NamedTuple):
         edits = find_edits(path, variables, "factorywager " + prefix.replace("{}", quote(file)))
         start = find_start_command(folder) if _DEFAULT_DOTENV_NAME.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
-        where = "" if is_here else os.path.relpath(folder)
-        if undeclared is None and os.path.realpath(folder) != os.path.realpath(os.curdir):
+        where = "" if is_here else format_path(folder)
+        if undeclared is None and identify_path(folder) != identify_path(os.curdir):
             start = None  # the command is typed here, and that one works only there
         exclusive_file = source.given_path if file.startswith(_WRANGLER_FILE) else None
         command = "fw " + prefix.replace("{}", quote_argument(source.given_path or ""))

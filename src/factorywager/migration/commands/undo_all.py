@@ -10,6 +10,7 @@ from ...cli.terminal import progress as line
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...model import Ref
+from ...model.paths import format_path, identify_path
 from ...project.location import MANIFEST_NAME
 from ...project.manifest.compiled import DEFAULT_PROFILE
 from ...system.git import is_committable, is_tracked
@@ -113,8 +114,8 @@ def _carry_out(
 
 def _list_restored(journal: Journal[FileRecord], writes: Sequence[WriteBack]) -> list[UndoneItem]:
     written = {write.file.path for write in writes}
-    paths = [os.path.realpath(file.path) for file in journal.items if file.path is not None]
-    return [UndoneItem("file", os.path.relpath(path), "restored") for path in paths if path in written]
+    paths = [identify_path(file.path) for file in journal.items if file.path is not None]
+    return [UndoneItem("file", format_path(path), "restored") for path in paths if path in written]
 
 
 def _list_entries(session: Session, checkout: Checkout) -> list[Ref]:
@@ -173,10 +174,8 @@ def _warn_of_git(session: Session, writes: Sequence[WriteBack]) -> None:
         if not session.run(is_committable(path, deadline)):
             continue
         if session.run(is_tracked(path, deadline)):
-            session.output.warning(
-                f"git tracks {os.path.relpath(path)}, which gets plaintext secrets; do not commit it"
-            )
+            session.output.warning(f"git tracks {format_path(path)}, which gets plaintext secrets; do not commit it")
         else:
             session.output.warning(
-                f"git does not ignore {os.path.relpath(path)}, which gets plaintext secrets; add it to .gitignore"
+                f"git does not ignore {format_path(path)}, which gets plaintext secrets; add it to .gitignore"
             )

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from ...cli.terminal import progress as line
 from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref, Secret
+from ...model.paths import format_path, identify_path
 from ...model.ref import variable_to_entry_name
 from ...project.migrated import file_records
 from ..checkout import Checkout, find_checkout
@@ -46,7 +47,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
     values = PlaceholderValues(session.operations, session.open_store, is_needed=options.all)
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         try:
-            start = os.path.dirname(os.path.realpath(options.files[0])) if options.files else get_real_cwd()
+            start = os.path.dirname(identify_path(options.files[0])) if options.files else get_real_cwd()
             checkout = find_checkout(start)
             journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
             selector = MigrationSelector(service=options.service, moves=find_relocated_migrations(journals, checkout))
@@ -121,7 +122,7 @@ def _choose_journals(
 ) -> list[Journal[FileRecord]]:
     """The migrations to undo, the latest first."""
     if options.files:
-        paths = {os.path.realpath(file) for file in options.files}
+        paths = {identify_path(file) for file in options.files}
         own_journals = [journal for journal in journals if not paths.isdisjoint(list_known_paths(journal))]
         if own_journals and not options.all:
             MigrationSelector(files=options.files).select(journals)  # each file must have one
@@ -163,7 +164,7 @@ def _ask_or_fail(
         ]
         elsewhere = f" (the import of {others[-1]} belongs to another checkout)" if others else ""
         raise NotFoundError(
-            f"no record of an import of {os.path.relpath(marked[0].path)} in this folder{elsewhere}",
+            f"no record of an import of {format_path(marked[0].path)} in this folder{elsewhere}",
             hint="run `fw import --undo --all` to write the stored values back into the file",
         )
     if options.files:

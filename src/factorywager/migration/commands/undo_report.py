@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, cast
 from ...cli.output import STDOUT, adapt_program_name, fit_line
 from ...cli.results import Result
 from ...model import Ref
+from ...model.paths import format_path, identify_path
 from ...model.plurals import format_count, join_first
 from ...model.ref import escape_text
 from ...model.shell import quote_argument
@@ -82,7 +83,7 @@ class UndoReport:
         for file in (each for each in files if each.statements):
             names = list_commented(file.raw, restored[file.path] or b"")
             if names := [name for name in names if (file.path, name) in imported]:
-                self.commented[os.path.relpath(file.path)] = names
+                self.commented[format_path(file.path)] = names
 
     def add_remaining(
         self,
@@ -96,7 +97,7 @@ class UndoReport:
         self._earlier = _count_imports(earlier)
         planned = {write.file.path: write for write in writes}
         for file in {each.path: each for each in (*files, *(write.file for write in writes))}.values():
-            write, path = planned.get(file.path), os.path.relpath(file.path)
+            write, path = planned.get(file.path), format_path(file.path)
             written, problems = (set(), {}) if write is None else (set(write.written), write.problems)
             for name, mark in {mark.variable: mark for mark in file.placeholders}.items():
                 service = mark.entries[0].ref.service if mark.entries else None
@@ -141,14 +142,12 @@ class UndoReport:
 
     def _build_document(self) -> UndoneImport:
         runs = [journal.identity for journal, _ in self.undone]
-        written = [os.path.relpath(write.file.path) for write in self.writes]
+        written = [format_path(write.file.path) for write in self.writes]
         parts = [cast("RevertedPart", item._asdict()) for _, items in self.undone for item in items]
         parts += [
             {"what": "file", "name": path, "outcome": "restored", "reason": None, "needed_by": None}
             for path in written
-            if not any(
-                os.path.realpath(part["name"]) == os.path.realpath(path) for part in parts if part["what"] == "file"
-            )
+            if not any(identify_path(part["name"]) == identify_path(path) for part in parts if part["what"] == "file")
         ]
         given = [file.given for journal, _ in self.undone for file in journal.items]
         return {
@@ -201,12 +200,12 @@ class UndoReport:
         if restored := [name for name, item in entries if item.outcome == "restored"]:
             yield f"{self._choose_tense('Restored', 'Would restore')} the previous stored value of {_join(restored)}."
         if written := sum(len(write.written) for write in self.writes):
-            paths = _join([os.path.relpath(write.file.path) for write in self.writes if write.written])
+            paths = _join([format_path(write.file.path) for write in self.writes if write.written])
             wrote = self._choose_tense("Wrote", "Would write")
             yield f"{wrote} {format_count(written, 'secret')} back into {paths}. The store keeps its copy."
         for write in (each for each in self.writes if each.shell_unsafe):
             yield (
-                f"Do not load {os.path.relpath(write.file.path)} with `source`: a shell would misread "
+                f"Do not load {format_path(write.file.path)} with `source`: a shell would misread "
                 f"{_join(write.shell_unsafe)}, and no quoting suits both it and your dotenv loader."
             )
         for name, apps in self.unshared.items():
@@ -220,7 +219,7 @@ class UndoReport:
     def _describe_lost(self) -> Iterator[str]:
         for path, names in self.lost.items():
             if names:
-                yield (f"Settings that are gone from {os.path.relpath(path)} since the import: {_join(names)}.")
+                yield (f"Settings that are gone from {format_path(path)} since the import: {_join(names)}.")
 
     def _describe_kept(self) -> Iterator[str]:
         files, entries = self._list_items("file"), self._list_items("entry")
@@ -233,7 +232,7 @@ class UndoReport:
                 f"in its folder."
             )
         reported = {name for name, item in files if item.outcome != "kept" or item.reason is not None}
-        left = [os.path.relpath(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]
+        left = [format_path(os.path.join(folder, MANIFEST_NAME)) for folder in self.manifests]
         left = [path for path in left if path not in reported and os.path.exists(path)]
         if left and self._is_all:
             yield f"{kept} {_join(left)}. Delete it once nobody uses `fw run` in this project."
@@ -286,7 +285,7 @@ class UndoReport:
             yield "Those lines are unchanged. Use `fw get NAME` to read a value, and keep the secret in the store."
         for path in self.invalid_manifests:
             yield (
-                f"{os.path.relpath(path)} cannot be loaded, so secrets without a line were skipped. Fix what "
+                f"{format_path(path)} cannot be loaded, so secrets without a line were skipped. Fix what "
                 "`fw check` reports, and run this command again."
             )
         for file, names in self._dangling.items():

@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.forms import find_literal_readers, list_needing_preload
@@ -58,7 +59,7 @@ def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iter
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
-        above = os.path.relpath(os.path.dirname(turbos[0].evidence))
+        above = format_path(os.path.dirname(turbos[0].evidence))
         yield f"to run Turborepo tasks from {above}, run `fw import` there too"
 
 
@@ -72,7 +73,7 @@ def list_reader_warnings(
         values: those of the secrets, as far as they are known.
     """
     warnings = [
-        f"{os.path.relpath(reader.evidence)} loads {os.path.relpath(file.path)}, but `fw run` uses that file only with "
+        f"{format_path(reader.evidence)} loads {format_path(file.path)}, but `fw run` uses that file only with "
         f"`--profile {file.mode}`; run `fw import` to change that"
         for file in layout.files
         if layout.is_unread(file)
@@ -91,12 +92,12 @@ def list_reader_warnings(
             if names := _list_missed(layout, file, reader):
                 title = LOADERS[reader.loader].title if reader.loader in LOADERS else reader.loader
                 warnings.append(
-                    f"{title} ({os.path.relpath(reader.evidence)}) does not get {join_names(names)} from "
-                    f"{os.path.relpath(file.path)}; run `fw import` to update the file"
+                    f"{title} ({format_path(reader.evidence)}) does not get {join_names(names)} from "
+                    f"{format_path(file.path)}; run `fw import` to update the file"
                 )
         if mentions := survey.find_mentions(file.path):
             warnings.append(
-                f"{describe_mentions(mentions)} {os.path.relpath(file.path)} without a known dotenv loader, and may "
+                f"{describe_mentions(mentions)} {format_path(file.path)} without a known dotenv loader, and may "
                 f"miss the moved secrets; pass them with `fw run`, and change them with `fw set`"
             )
         if survey.is_partial:
@@ -125,7 +126,7 @@ def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
     """The start of a sentence, with the first such line of each file: ``Makefile:12, rotate.sh:3 use``."""
     lines: dict[str, int] = {}
     for each in mentions:
-        lines.setdefault(os.path.relpath(each.path), each.line)
+        lines.setdefault(format_path(each.path), each.line)
     places = [f"{path}:{line}" if line else path for path, line in lines.items()]
     return f"{join_names(places)} {'uses' if len(places) == 1 else 'use'}"
 
@@ -172,7 +173,7 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
         )
     if file.mode is not None and not all(move.is_reference for move in moves):
         folder = layout.table.directory
-        place = "" if is_within(get_current_directory(), folder) else f" in {os.path.relpath(folder)}"
+        place = "" if is_within(get_current_directory(), folder) else f" in {format_path(folder)}"
         yield f"to use the secrets from {file.display_path}, start your app with `fw run --profile {file.mode}`{place}"
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
@@ -200,7 +201,7 @@ def _check_modes(
     for path in modes if plain else ():
         loaders = [LOADERS[each.loader] for each in survey.find_readers(path) if each.loader in LOADERS]
         if any(each.name not in _LAYERING_LOADERS and not each.ignores_environment for each in loaders):
-            found.append(os.path.relpath(path))
+            found.append(format_path(path))
     if found:
         yield (
             f"commands that load {' or '.join(found)} instead of {file.display_path} will now also get "
@@ -226,7 +227,7 @@ def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:
         name: found for name in declared if (found := layout.find_rivals(name, layout.find_primary_file(name)))
     }
     if overridden and layout.loaders:
-        files = join_names(os.path.relpath(file.path) for found in overridden.values() for file in found)
+        files = join_names(format_path(file.path) for found in overridden.values() for file in found)
         yield (
             f"`fw run` overrides {join_names(overridden)} in {files}, because factorywager.toml already declares them; "
             f"remove settings from the manifest to let your dotenv loader set them"

@@ -11,6 +11,7 @@ from ...errors import NotFoundError
 from ...flow import Deadline, Flow
 from ...formats import sops
 from ...model.home import user_home
+from ...model.paths import format_path, identify_path, make_relative_path
 from ...model.shell import join_arguments
 from ...project.dotenv.file_names import is_backup_copy, is_dotenv_name, is_example
 from ...project.dotenv.layout import MAX_DOTENV_BYTES
@@ -35,10 +36,10 @@ _MAX_FILES_IN_HINT: Final = 5  # files in a hint
 
 def find_repository_root(folder: str) -> str | None:
     """The root of a folder's repository.  One that is or surrounds the folder's home directory does not count."""
-    top, home = find_worktree_root(folder), os.path.realpath(user_home() or os.sep)
+    top, home = find_worktree_root(folder), identify_path(user_home() or os.sep)
     if top is None or is_home(top):
         return None
-    return None if is_within(os.path.realpath(folder), home) and is_within(home, os.path.realpath(top)) else top
+    return None if is_within(identify_path(folder), home) and is_within(home, identify_path(top)) else top
 
 
 def can_manifest_cover(root: str, folder: str) -> bool:
@@ -51,8 +52,8 @@ def can_manifest_cover(root: str, folder: str) -> bool:
 
 def locate_file(filename: str) -> str:
     """The absolute path under which a file's loaders know it: a link to another dotenv file stands for that one."""
-    path = os.path.join(os.path.realpath(os.path.dirname(filename) or os.curdir), os.path.basename(filename))
-    real, top = os.path.realpath(path), find_repository_root(os.path.dirname(path))
+    path = os.path.join(identify_path(os.path.dirname(filename) or os.curdir), os.path.basename(filename))
+    real, top = identify_path(path), find_repository_root(os.path.dirname(path))
     return real if top is not None and is_within(real, top) and is_dotenv_name(os.path.basename(real)) else path
 
 
@@ -79,7 +80,7 @@ def find_files(root: str, survey: RepositorySurvey, known: Sequence[str], deadli
                 found.append(path)
     if found:
         return list(dict.fromkeys(found))
-    others = [os.path.relpath(path) for path in survey.files if is_within(path, root) and is_active_dotenv(path)]
+    others = [format_path(path) for path in survey.files if is_within(path, root) and is_active_dotenv(path)]
     if encrypted := _find_encrypted(root):
         raise NotFoundError(
             "no .env or .env.local found in this folder",
@@ -128,9 +129,7 @@ def _find_encrypted(folder: str) -> list[str]:
             path = os.path.join(folder, name)
             if name != sops.strip_marker(name) or name.startswith("secrets."):
                 with suppress(OSError):
-                    found += (
-                        [os.path.relpath(path)] if sops.detect_type(read_regular_file(path, MAX_DOTENV_BYTES)) else []
-                    )
+                    found += [format_path(path)] if sops.detect_type(read_regular_file(path, MAX_DOTENV_BYTES)) else []
     return found
 
 
@@ -138,9 +137,9 @@ def _is_candidate(path: str, root: str) -> bool:
     folder, name = os.path.split(path)
     if name not in COMMON_DOTENV_NAMES or folder == root or not is_within(folder, root) or os.path.islink(path):
         return False
-    return os.path.isfile(path) and _NON_APP_FOLDERS.isdisjoint(os.path.relpath(folder, root).split(os.sep))
+    return os.path.isfile(path) and _NON_APP_FOLDERS.isdisjoint(make_relative_path(folder, root).split(os.sep))
 
 
 def is_home(folder: str) -> bool:
     """Whether a folder, given without links, is the home directory or the root of the file system."""
-    return folder in (os.path.realpath(user_home() or os.sep), os.path.dirname(folder))
+    return folder in (identify_path(user_home() or os.sep), os.path.dirname(folder))

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
+from ...model.paths import format_path, identify_path
 from ...project import value_files
 from ...project.dotenv.committed_examples import CommittedExamples, read_committed_examples
 from ...project.location import COMMON_DOTENV_NAMES, is_within
@@ -56,7 +57,7 @@ def gather_input(
         NotFoundError, CorruptError, AccessDeniedError: there is no file, or one cannot be read.
         ArgumentValueError: a manifest is not valid.
     """
-    base_folder = os.path.realpath(start)
+    base_folder = identify_path(start)
     project = find_project(base_folder)
     survey = RepositorySurvey(find_repository_root(base_folder) or (base_folder if project is None else project.root))
     sources = {locate_file(source.given_path or ""): source for source in named}
@@ -69,7 +70,7 @@ def gather_input(
         tables = [] if project is None else [each for each in project.manifest.dotenvs if each.directory == base_folder]
         known = [os.path.normpath(os.path.join(base_folder, file)) for table in tables for file in table.files]
         for path in (yield from find_files(base_folder, survey, known, deadline)):
-            sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
+            sources[path] = yield from value_files.read_value_file(format_path(path), "dotenv", deadline)
     owned: dict[str, dict[str, ValueFile]] = {}
     for path, source in {source.path: (path, source) for path, source in sources.items()}.values():
         owned.setdefault(find_app_folder(path, base_folder), {})[path] = source
@@ -100,13 +101,11 @@ def find_other_files(gathered: ImportInput, deadline: Deadline) -> Flow[list[str
     examples = gathered.files[0].examples
     found = []
     for path in gathered.survey.files:
-        is_other = (
-            is_within(path, gathered.root.folder) and is_active_dotenv(path) and os.path.realpath(path) not in taken
-        )
+        is_other = is_within(path, gathered.root.folder) and is_active_dotenv(path) and identify_path(path) not in taken
         if not is_other or not os.path.isfile(path):
             continue
         try:
-            source = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
+            source = yield from value_files.read_value_file(format_path(path), "dotenv", deadline)
         except FactoryWagerError:
             continue  # importing it says what is wrong
         own_values = [each for each in source.values if examples.find_example(each.key, each.value, path) is None]
@@ -147,8 +146,8 @@ def _read_files(
     weaker = [path.removesuffix(".local") for path in folder_sources]
     sources = dict(folder_sources)
     for path in (*earlier, *weaker):
-        if os.path.isfile(path) and os.path.realpath(path) not in {source.path for source in sources.values()}:
-            sources[path] = yield from value_files.read_value_file(os.path.relpath(path), "dotenv", deadline)
+        if os.path.isfile(path) and identify_path(path) not in {source.path for source in sources.values()}:
+            sources[path] = yield from value_files.read_value_file(format_path(path), "dotenv", deadline)
     files = []
     for path, source in sorted(sources.items()):
         committed = yield from read_committed_file(path, deadline)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...errors import ConflictError
 from ...formats.toml_writing import format_toml_value
+from ...model.paths import make_relative_path
 from ...model.ref import variable_to_entry_name
 from ...project.dotenv.lines import get_shadowed_entry_name
 from ...project.location import MANIFEST_NAME
@@ -37,7 +38,7 @@ def draft_manifest(
         ConflictError: the manifest is written in a form that cannot be changed.
     """
     listed = target.manifest_tables.get("project", {}).get("members", [])
-    new = [os.path.relpath(folder, target.folder).replace(os.sep, "/") for folder in members]
+    new = [make_relative_path(folder, target.folder).replace(os.sep, "/") for folder in members]
     project: dict[str, Any] = {"member": True} if is_member else {}
     if added := [each for each in new if each not in listed]:
         project["members"] = [*listed, *added]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
@@ -10,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ...cli.secrets.declaration_rules import find_value_problem
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
+from ...model.paths import format_path
 from ...project.dotenv.forms import choose_form
 from ...project.dotenv.loaders import LOADERS
 from ...project.dotenv.values import collect_dependencies
@@ -77,7 +77,7 @@ def _check_loaders(
         cannot_refer = any(not each.expands and not each.preloadable for each in layout.loaders)
         if is_set and weaker_loaders and (not own_loaders or (cannot_refer and not weaker_loaders <= own_loaders)):
             title = LOADERS[min(weaker_loaders - own_loaders)].title
-            yield f"{title} reads only {os.path.relpath(weaker)}, which also sets it, and would get this value instead"
+            yield f"{title} reads only {format_path(weaker)}, which also sets it, and would get this value instead"
 
 
 def _check_manifest(candidate: ImportCandidate, target: ImportTarget) -> Iterator[str]:
@@ -103,4 +103,4 @@ def _check_template(candidate: ImportCandidate, layout: DotenvLayout, *, is_shad
         yield f"it mixes a secret with other variables; {advice}"
     for part in sorted(collect_dependencies(layout, candidate.reading.used_variables)):
         if layout.loaders and (other_files := layout.find_rivals(part, layout.find_primary_file(part))):
-            yield f"it is built from {part}, which {os.path.relpath(other_files[0].path)} also sets; {advice}"
+            yield f"it is built from {part}, which {format_path(other_files[0].path)} also sets; {advice}"

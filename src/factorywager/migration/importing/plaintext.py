@@ -14,6 +14,7 @@ from ...detection.samples import has_issued_token, is_default_password
 from ...errors import FactoryWagerError
 from ...flow import Deadline
 from ...formats.classification import CONFIGURATION, find_suspicion, rate_randomness
+from ...model.paths import format_path
 from ...model.reference import is_reference
 from ...model.shell import join_arguments
 from ...project import value_files
@@ -107,7 +108,7 @@ def describe_copied_secrets(secrets: Iterable[FoundValue], layout: DotenvLayout)
         values = {name: line.text.strip("'\"`") for name, line in example.lines.items()}
         if names := [found.key for found in private if values.get(found.key) == found.value]:
             yield (
-                f"{os.path.relpath(example.path)} has the same value for {join_names(names)}, and git does not have "
+                f"{format_path(example.path)} has the same value for {join_names(names)}, and git does not have "
                 f"it yet; replace any real secret there with a placeholder before you commit or share the file"
             )
 
@@ -194,7 +195,7 @@ def _describe_copies(folder: str, layout: DotenvLayout) -> Iterator[str]:
             lines = [] if file is None else [line for line in file.lines.values() if line.form == "value"]
             secrets = [line for line in lines if find_suspicion(line.name, line.text.strip("'\"`"))]
             if names := [line.name for line in secrets if not is_sample(layout, line)]:
-                shown = os.path.relpath(path)
+                shown = format_path(path)
                 yield f"{shown} is a copy with {join_names(names)} in plaintext; delete it if you no longer need it"
 
 
@@ -216,7 +217,7 @@ def _read_source(path: str, format_name: str) -> Flow[ValueFile | None]:
     """``None`` for an encrypted file, a pipe, and a file that `import` would reject with its own message."""
     with suppress(FactoryWagerError):
         if os.path.isfile(path):
-            source = yield from value_files.read_value_file(os.path.relpath(path), format_name, Deadline(_READ_TIMEOUT))
+            source = yield from value_files.read_value_file(format_path(path), format_name, Deadline(_READ_TIMEOUT))
             return None if source.is_encrypted else source
     return None
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...errors import ConflictError
 from ...model import Ref
+from ...model.paths import make_relative_path
 from ...model.reference import format_reference, is_reference
 from ...project.dotenv.defaults import find_files_with_defaults
 from ...project.dotenv.file_names import is_example, parse_mode
@@ -216,7 +217,7 @@ class _FolderPlanner:
         if not layout.loaders:  # `run` passes the settings on then, so their other files matter too
             names.update(name for file in layout.imported for name in file.lines)
         others = [
-            os.path.relpath(file.path, self._target.folder)
+            make_relative_path(file.path, self._target.folder)
             for file in layout.files[len(layout.imported) :]
             if not names.isdisjoint(file.lines)
         ]
@@ -254,7 +255,7 @@ class _FolderPlanner:
         """The files such as ``.env.production`` that the project loads, and that `run` would take for unread."""
         nearby = DotenvLayout(self._table._replace(others=[]), self._context.top, contents=self._contents)
         missed = [file for file in layout.files if not layout.is_unread(file) and nearby.is_unread(file)]
-        return [os.path.relpath(file.path, self._target.folder) for file in missed]
+        return [make_relative_path(file.path, self._target.folder) for file in missed]
 
     def _list_nested_default_files(self, layout: DotenvLayout, secrets: Collection[str]) -> list[str]:
         """The files with defaults that `run` does not find by itself.  Tests get no settings from it anyway."""
@@ -265,7 +266,7 @@ class _FolderPlanner:
             for path in layout.find_default_setters(name)
             if (name in secrets or not is_test_path(path, folder)) and path not in nearby.find_default_setters(name)
         }
-        return sorted(os.path.relpath(path, folder) for path in paths)
+        return sorted(make_relative_path(path, folder) for path in paths)
 
     def _plan_value(self, candidate: ImportCandidate, indexed: DotenvFile, service: str) -> None:
         name, found, file = candidate.name, candidate.found, candidate.file
@@ -342,7 +343,9 @@ class _FolderPlanner:
 
     def _override_other_files(self, file: DotenvFile, name: str, value: str, choice: FormChoice) -> FormChoice:
         """For a secret that only other files keep in place: `--only` moves it, and lets it override those."""
-        other_files = [os.path.relpath(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)]
+        other_files = [
+            make_relative_path(each.path, self._target.folder) for each in self._layout.find_rivals(name, file)
+        ]
         hides = dict.fromkeys([*self._table.hides, *(each.replace(os.sep, "/") for each in other_files)])
         table = self._table._replace(hides=list(hides))
         layout = DotenvLayout(table, self._context.top, contents=self._contents)
@@ -364,7 +367,7 @@ def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[I
     """Draft the table with these files, their loaders, and every file below that may set the same variables."""
     before, folder = target.dotenv_table, target.folder
     found = [reader.loader for file in files for reader in file.readers if reader.loader != DOCKER_LOADER]
-    paths = [os.path.relpath(file.path, folder).replace(os.sep, "/") for file in files]
+    paths = [make_relative_path(file.path, folder).replace(os.sep, "/") for file in files]
     names = {*before.variables, *(found.key for file in files for found in file.source.values)}
     own_folders = {os.path.dirname(file.path) for file in files}
     others = [
@@ -379,5 +382,5 @@ def _draft_table(context: ImportContext, target: ImportTarget, files: Sequence[I
     return before._replace(
         files=list(dict.fromkeys([*before.files, *paths])),
         loaders=list(dict.fromkeys([*before.loaders, *found])),
-        others=[os.path.relpath(path, folder) for path in others],
+        others=[make_relative_path(path, folder) for path in others],
     )

@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from ...model.paths import identify_path, make_relative_path
 from ...project.dotenv.file_names import is_example, parse_mode
 from ...project.dotenv.loaders import LOADERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
@@ -132,7 +133,7 @@ class RepositorySurvey:
         """The names of each dotenv file, by its real path."""
         links = defaultdict(list)
         for path in self.files:
-            links[os.path.realpath(path)].append(path)
+            links[identify_path(path)].append(path)
         return links
 
     @cached_property
@@ -147,14 +148,14 @@ class RepositorySurvey:
 
     def _search_mentions(self, path: str) -> Mapping[str, Sequence[DotenvMention]]:
         """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""
-        if path in self._links.get(os.path.realpath(path), ()):
+        if path in self._links.get(identify_path(path), ()):
             return self._mentions
         if path not in self._more_mentions:
             self._more_mentions[path] = find_mentions(self._tree, [path], self._files_with_loaders)
         return self._more_mentions[path]
 
     def _list_names(self, path: str) -> set[str]:
-        return {os.path.normpath(path), *self._links.get(os.path.realpath(path), ())}
+        return {os.path.normpath(path), *self._links.get(identify_path(path), ())}
 
     def _find_uses(self, path: str) -> list[LoaderUse]:
         """The uses of a file.  A guess at the app's loader counts only if no such loader is certain."""
@@ -170,7 +171,7 @@ class RepositorySurvey:
         return [use for _, use in sorted(ranked.items()) if not (use.loader and use.is_guess and is_certain)]
 
     def _format_caveat(self, use: LoaderUse, caveat: Caveat, path: str) -> Caveat:
-        evidence, file = os.path.relpath(use.evidence, self.top), os.path.relpath(path, self.top)
+        evidence, file = make_relative_path(use.evidence, self.top), make_relative_path(path, self.top)
         return caveat._replace(text=caveat.text.format(evidence=evidence, file=file))
 
     def _find_runners(self, folder: str) -> Iterator[DotenvReader]:

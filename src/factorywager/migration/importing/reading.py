@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...detection.samples import has_issued_token
 from ...formats.classification import judge_value
+from ...model.paths import format_path
 from ...project.dotenv.file_names import is_dotenv_example, parse_mode
 from ...project.dotenv.loaders import LOADERS, UNKNOWN, DotenvLoader
 from ...project.dotenv.values import list_used_variables
@@ -72,7 +73,7 @@ class ImportFile(NamedTuple):
     def find_example(self, name: str, written: str) -> str | None:
         """The committed example that has this value too, for messages; ``None`` if this file is an example itself."""
         path = None if is_dotenv_example(self.path) else self.examples.find_example(name, written, self.path)
-        return path and os.path.relpath(path)
+        return path and format_path(path)
 
 
 class ParsedValue(NamedTuple):

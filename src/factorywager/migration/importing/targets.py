@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...errors import ConflictError, NotFoundError
 from ...model import __version__
+from ...model.paths import identify_path
 from ...project.location import may_have_project
 from ...project.manifest.compiled import DotenvTable
 from ...project.manifest_file import ManifestFile, find_manifest_in
@@ -90,7 +91,7 @@ def choose_manifest_folder(folder: str, sources: Sequence[ValueFile]) -> str:
     if project is None or is_app(folder):
         return folder
     table = next((each for each in project.manifest.dotenvs if each.directory == project.directory), None)
-    listed = set() if table is None else {os.path.realpath(os.path.join(table.directory, each)) for each in table.files}
+    listed = set() if table is None else {identify_path(os.path.join(table.directory, each)) for each in table.files}
     new = [source for source in sources if source.path not in listed]
     is_shared = any(found.key in project.manifest.declarations for source in new for found in source.values)
     return folder if is_shared or (new and not can_manifest_cover(project.directory, folder)) else project.directory

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...flow import Deadline
 from ...model import Ref, Secret
+from ...model.paths import format_path, identify_path
 from ...project.delivery import list_deliverable
 from ...project.dotenv.file_names import LOCAL_SUFFIX, is_example, parse_mode
 from ...project.dotenv.values import is_sample
@@ -99,7 +100,7 @@ class AdditionFinder:
                 continue
             if value == (yield from self._read_inherited(resolver, profile, name)):
                 if profile == DEFAULT_PROFILE:
-                    self.inherited.setdefault(name, []).append(os.path.relpath(project.directory))
+                    self.inherited.setdefault(name, []).append(format_path(project.directory))
                 continue
             layout = resolver.dotenv.layout_by_variable.get(name)
             if layout is not None and isinstance(value, Secret) and _is_left_to_other_file(layout, profile, name):
@@ -152,7 +153,7 @@ class AdditionFinder:
             usual_name = ".env" if mode is None else f".env.{mode}"
             paths = [os.path.join(os.path.dirname(known[0]) if known else folder, usual_name)]
         paths.sort(key=lambda path: not path.endswith(LOCAL_SUFFIX))
-        return [os.path.realpath(path) for path in paths]
+        return [identify_path(path) for path in paths]
 
     def _list_variables(self, path: str) -> set[str]:
         statements = self._files[path].statements if path in self._files else ()

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...errors import FactoryWagerError
 from ...model import Ref, Secret
+from ...model.paths import identify_path
 from ...project.dotenv.lines import index_lines
 from ...project.migrated import file_records
 from ...project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
@@ -86,7 +86,7 @@ def read_imported_files(
         if record.after is not None:
             original = yield from read_backup(records, fingerprints, journal, number)
         edited = yield from file_records.read_attachment(records, journal, file_records.get_edited_file_key(number))
-        path = os.path.realpath(record.path)
+        path = identify_path(record.path)
         files.append(ImportedFile(journal.identity, path, record, fingerprints, original, edited, declared))
     return files
 

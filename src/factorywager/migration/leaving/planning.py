@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ...model import Ref, Secret
+from ...model.paths import format_path
 from ...project.dotenv.lines import list_disabled
 from ...project.migrated.file_records import FileTreatment
 from .. import drafts
@@ -208,7 +209,7 @@ class LeavingPlanner:
             raw = restore_dotenv_lines(imported, raw, values | switched_off, loaders)
         still_disabled = list_disabled(raw.decode("utf-8-sig", "replace"))
         if commented := [name for name in switched_off if name not in still_disabled]:
-            self.commented[os.path.relpath(file.path)] = commented
+            self.commented[format_path(file.path)] = commented
             self._filled |= {(file.path, name) for name in commented}
         edited = imports[0].edited if imports else None
         if edited is not None and (lost := list_lost_settings(edited, file.raw)):

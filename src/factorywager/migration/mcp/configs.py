@@ -16,6 +16,7 @@ from ...formats.found import path_ends_with
 from ...formats.json_editing import edit_values, load_json
 from ...formats.names import make_display_key
 from ...model.home import user_home
+from ...model.paths import identify_path
 from ...project.value_files import MAX_FILE_BYTES
 from ...system.files.reading import read_regular_file
 from ...system.repositories import find_worktree_root
@@ -106,14 +107,14 @@ class McpConfig(NamedTuple):
     def project(self) -> str | None:
         """The folder of the file's project; `None` for a user-level file."""
         path, (name, _) = os.path.abspath(self.given_path), _match_name(self.given_path)
-        folder = os.path.realpath(path[: -len(name)] if name else os.path.dirname(path))
-        home = os.path.realpath(user_home() or os.sep)
+        folder = identify_path(path[: -len(name)] if name else os.path.dirname(path))
+        home = identify_path(user_home() or os.sep)
         if folder == home or name in (".claude.json", "claude_desktop_config.json", "User/mcp.json"):
             return None
         if find_worktree_root(folder) not in (None, home, os.path.join(home, ".config")):
             return folder
         inner = folder.removeprefix(home + os.sep)
-        homes = [os.path.realpath(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
+        homes = [identify_path(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
         is_settings = inner.startswith((".", f"Library{os.sep}Application Support", f"AppData{os.sep}"))
         return None if is_settings or folder in homes or os.path.dirname(folder) in homes else folder
 
@@ -169,9 +170,7 @@ def parse_config(raw: bytes, filename: str, *, is_toml: bool | None = None) -> M
     """
     document = Document(raw, filename)
     is_toml = toml.recognizes(filename) if is_toml is None else is_toml
-    agent = (
-        "codex" if is_toml else _match_name(filename)[1] or _match_name(os.path.realpath(filename))[1] or OTHER_AGENT
-    )
+    agent = "codex" if is_toml else _match_name(filename)[1] or _match_name(identify_path(filename))[1] or OTHER_AGENT
     if is_toml or not document.text.strip():
         return McpConfig(filename, agent, document.text, is_toml, toml.parse_document(document))
     if not isinstance(json_text.parse_json(document)[0], dict):  # also explains a syntax error

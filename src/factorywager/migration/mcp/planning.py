@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from functools import partial
 from typing import Final, NamedTuple
@@ -12,6 +11,7 @@ from ...formats import registry
 from ...formats.document import KeyPath
 from ...formats.found import FoundValue
 from ...model import Ref
+from ...model.paths import identify_path
 from ...model.reference import format_reference
 from ...project.migrated.file_records import FileTreatment
 from ...project.value_files import ValueFile
@@ -64,7 +64,7 @@ def plan_mcp_import(
     if not moved:
         return McpPlan(config, service, (), left, None)
     file_format = registry.by_name("toml" if config.is_toml else "json")
-    source = ValueFile(config.given_path, os.path.realpath(config.given_path), file_format, raw, ())
+    source = ValueFile(config.given_path, identify_path(config.given_path), file_format, raw, ())
     taken |= {each.text for each in list_references(config)}
     chosen, values = [], {}
     changes: dict[KeyPath, list[tuple[McpToken, str]]] = {}  # by server

@@ -15,6 +15,7 @@ from ...formats.classification import find_suspicion, is_literal_value
 from ...formats.document import KeyPath
 from ...formats.json_text import blank_comments
 from ...formats.names import make_display_key, may_be_secret
+from ...model.paths import identify_path
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
 from ...model.shell import chain_commands
@@ -86,7 +87,7 @@ class McpToken(NamedTuple):
 def find_movable_tokens(path: str) -> list[McpToken]:
     """The tokens that `fw import PATH` would move.  Empty for any other file, and for one that cannot be read."""
     try:
-        raw = drafts.read(os.path.realpath(path)) if is_mcp_file(path) else None
+        raw = drafts.read(identify_path(path)) if is_mcp_file(path) else None
         tokens = find_tokens(parse_config(raw or b"", path), only_servers=True)
         return [token for token in tokens if token.problem is None]
     except FactoryWagerError:
@@ -100,7 +101,7 @@ def list_files_with_tokens(paths: Iterable[str]) -> list[str]:
         for path in dict.fromkeys(paths)
         for each in (list_project_configs(path) if os.path.isdir(path) else [path])
     ]
-    return [file for file in {os.path.realpath(file): file for file in files}.values() if find_movable_tokens(file)]
+    return [file for file in {identify_path(file): file for file in files}.values() if find_movable_tokens(file)]
 
 
 def find_tokens(

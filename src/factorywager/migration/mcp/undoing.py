@@ -6,12 +6,12 @@ so it also works after the import's journal has expired.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError, CorruptError, FactoryWagerError
+from ...model.paths import identify_path
 from ...model.reference import parse
 from .. import drafts
 from ..write_back import FileWithPlaceholders, Placeholder, StoredEntry, WriteBack, describe_foreign_placeholder
@@ -64,7 +64,7 @@ def read_mcp_files(
     files = []
     paths = [] if named else [path for each in checkout.own_folders for path in list_project_configs(each)]
     paths[:0] = filter(is_mcp_file, named or known)
-    for path, filename in {os.path.realpath(path): path for path in paths}.items():
+    for path, filename in {identify_path(path): path for path in paths}.items():
         with suppress(CorruptError):  # it must not stand in the way of undoing other files
             raw = contents.get(path) or drafts.read(path) or b""
             config, marks = parse_config(raw, filename), []

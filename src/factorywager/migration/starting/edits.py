@@ -15,6 +15,7 @@ from shlex import split
 from typing import Final, NamedTuple
 
 from ...errors import CorruptError
+from ...model.paths import format_path
 from ...project.needs.env_reads.languages import is_compose
 from ..unparsed import redact_secrets
 from . import files, passing
@@ -59,7 +60,7 @@ def find_edits(path: str, variables: Sequence[str], prefix: str) -> list[Suggest
     ]
     by_file: dict[str, list[SuggestedEdit]] = {}
     for name, within, line in dict.fromkeys(edits):
-        shown = os.path.relpath(os.path.join(directory, name))
+        shown = format_path(os.path.join(directory, name))
         by_file.setdefault(name, []).append(SuggestedEdit(shown, within, redact_secrets(line.strip())))
     # the first of each file before the second of any, as users may see only a few
     return [each for row in zip_longest(*by_file.values()) for each in row if each is not None]

@@ -14,6 +14,7 @@ from ...detection.heuristics import Appearance, is_sample_token
 from ...detection.samples import has_issued_token
 from ...errors import PlatformError
 from ...formats.classification import find_suspicion, rate_randomness
+from ...model.paths import make_relative_path
 from ...system.files.reading import decode_file_text
 from ...system.git import git_command
 from ...system.processes import RunProcess
@@ -57,7 +58,7 @@ class CommittedExamples:
     def find_example(self, name: str, written: str, near: str) -> str | None:
         """The path of the example that gives a variable this value; of several, the closest to the file ``near``."""
         paths = self._paths.get((name, _unquote(written)), ())
-        return min(paths, key=lambda path: os.path.relpath(path, os.path.dirname(near)).count(os.sep), default=None)
+        return min(paths, key=lambda path: make_relative_path(path, os.path.dirname(near)).count(os.sep), default=None)
 
     def has_line(self, line: bytes) -> bool:
         """Whether an example has this line, such as a comment."""

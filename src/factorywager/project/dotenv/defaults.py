@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import format_path
 from ...model.shell import quote_argument
 from ...system.files.descriptor import is_link
 from .file_names import parse_mode
@@ -121,7 +122,7 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[s
 
 def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: bool) -> str:
     directory = layout.table.directory
-    text = f"{os.path.relpath(path)} also sets {', '.join(names)}"
+    text = f"{format_path(path)} also sets {', '.join(names)}"
     if can_refer:
         return f"{text}, and `fw run` may override that with the stored value; run `fw import` to prevent it"
     is_for_tests = (
@@ -129,7 +130,7 @@ def _describe(layout: DotenvLayout, path: str, names: list[str], *, can_refer: b
     )
     is_mode_file = os.path.dirname(path) == directory and parse_mode(os.path.basename(path)) is not None
     if is_mode_file and not is_for_tests and path not in (file.path for file in layout.imported):
-        command = f"fw import {quote_argument(os.path.relpath(path))}"
+        command = f"fw import {quote_argument(format_path(path))}"
         return f"{text}; `fw run` overrides that with the stored value until you run `{command}` and select its profile"
     exception = ", except in commands such as `go test` and `pytest`, or with APP_ENV=test" if is_for_tests else ""
     return (

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from itertools import chain, count
 from typing import TYPE_CHECKING
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING
 from ...errors import ConflictError, FactoryWagerError
 from ...model import Ref
 from ...model.named_tuple import NamedTuple
+from ...model.paths import format_path, identify_path
 from ...model.ref import variable_to_entry_name
 from ...model.reference import SCHEME, format_reference
 from ..outcome import ValueOutcome, ValueStatus
@@ -206,7 +206,7 @@ class DotenvDelivery:
         """The stored values that the comments and references of one imported file stand for."""
         for layout in self._resolver.dotenv.layouts:
             for file in layout.imported:
-                if file.real_path == os.path.realpath(path):
+                if file.real_path == identify_path(path):
                     lines = [line for line in file.lines.values() if line.form != "value"]
                     return (yield from self._reader.read_lines(self._resolver, layout, file, lines))
         return {}
@@ -454,7 +454,7 @@ class DotenvDelivery:
         services: dict[str, str] = {}
         for member in self._resolver.open_members():
             try:
-                folder = os.path.relpath(member.project.directory)
+                folder = format_path(member.project.directory)
                 for name in (name for file in member.dotenv.layouts[-1].imported for name in file.lines):
                     setters.setdefault(name, set()).add(folder)
                 if not self._request.is_hook or member.is_allowed():
@@ -588,4 +588,4 @@ def _has_own_value(resolver: Resolver, name: str) -> bool:
 
 
 def _format_path(file: DotenvFile) -> str:
-    return os.path.relpath(file.path)
+    return format_path(file.path)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Literal
 
 from ...model.named_tuple import NamedTuple
+from ...model.paths import format_path
 from .loaders import TURBO, DotenvLoader, escape_for_loaders
 from .modes import TEST, is_loaded_in
 
@@ -128,4 +128,4 @@ def _is_for_tests(layout: DotenvLayout, file: DotenvFile) -> bool:
 
 
 def _format_path(file: DotenvFile) -> str:
-    return os.path.relpath(file.path)
+    return format_path(file.path)

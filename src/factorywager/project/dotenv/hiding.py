@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ...model.named_tuple import NamedTuple
+from ...model.paths import format_path
 from ..location import get_current_directory, is_within
 from .lines import index_lines
 from .loaders import TURBO
@@ -151,7 +151,7 @@ def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: 
         fix = _advise_command(resolver, layout, f"setup {variable}" if layout.is_set_up else "setup")
     file = layout.find_primary_file(variable) or files[0]
     warning = (
-        f"{os.path.relpath(file.path)} has no reference to {variable}, so {readers[0]} does not get the stored value; "
+        f"{format_path(file.path)} has no reference to {variable}, so {readers[0]} does not get the stored value; "
         f"{fix} to add one"
     )
     return HidingLine(variable, "unlinked", file, warning)
@@ -164,4 +164,4 @@ def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str) -> s
     advice = f"run `{format_profile_command(resolver.manifest, command)}`"
     if is_within(get_current_directory(), layout.table.directory):
         return advice
-    return f"{advice} in {os.path.relpath(layout.table.directory)}"
+    return f"{advice} in {format_path(layout.table.directory)}"

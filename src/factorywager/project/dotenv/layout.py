@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import TooLongError
 from ...model.named_tuple import NamedTuple
+from ...model.paths import format_path, identify_path
 from ...system.files.descriptor import is_link
 from ...system.files.reading import decode_file_text, read_regular_file
 from ..location import is_within
@@ -64,7 +65,7 @@ class DotenvFile(NamedTuple):
     def format_location(self, name: str) -> str:
         """Where a variable's line or disabled line is: ``.env:3``."""
         offset = self.lines[name].span[0] if name in self.lines else self.disabled[name]
-        return f"{os.path.relpath(self.path)}:{len((self.text[:offset] + '.').splitlines())}"
+        return f"{format_path(self.path)}:{len((self.text[:offset] + '.').splitlines())}"
 
     @property
     def is_local(self) -> bool:
@@ -296,7 +297,7 @@ class DotenvLayout:
         Raises:
             TooLongError: it is over the limit.
         """
-        real = os.path.realpath(path)
+        real = identify_path(path)
         if real == self.ignored:
             return None
         raw = self._contents.get(real)
@@ -306,7 +307,7 @@ class DotenvLayout:
             return None
         if len(raw) > MAX_DOTENV_BYTES:
             raise TooLongError(
-                f"{os.path.relpath(path)} is too large: the limit for a .env file is {MAX_DOTENV_BYTES:,} bytes",
+                f"{format_path(path)} is too large: the limit for a .env file is {MAX_DOTENV_BYTES:,} bytes",
                 hint="move large values to files of their own, or rename the file if it is not a dotenv file",
             )
         text = decode_file_text(raw)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from ...errors import LockedError, NotFoundError
 from ...model import Ref
+from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ..outcome import ValueStatus, reveal_and_wipe
 from .lines import get_shadowed_entry_name
@@ -52,7 +52,7 @@ class LineReader:
             if source.manifest.needs_reason and source.operations.caller.reason is None:
                 if self._router.is_loaded(layout, file):
                     self._request.warn(
-                        f"skipped the secrets in {os.path.relpath(file.path)}; add "
+                        f"skipped the secrets in {format_path(file.path)}; add "
                         f"`--profile {file.mode} --reason TEXT` to load them"
                     )
                 return {}
@@ -60,7 +60,7 @@ class LineReader:
             for line in lines:
                 if line.name not in declared:
                     self._request.warn(
-                        f"{os.path.relpath(file.path)} refers to {line.name}, which is not declared in the manifest"
+                        f"{format_path(file.path)} refers to {line.name}, which is not declared in the manifest"
                     )
             lines = [
                 each
@@ -77,7 +77,7 @@ class LineReader:
                     found |= yield from self._read_shadowed(source, file, line.name, skipped)
             if skipped:
                 self._request.warn(
-                    f"skipped {', '.join(skipped)} in {os.path.relpath(file.path)} (protected); add `--profile "
+                    f"skipped {', '.join(skipped)} in {format_path(file.path)} (protected); add `--profile "
                     f"{file.mode}` if the "
                     f"command uses that file"
                 )
@@ -103,7 +103,7 @@ class LineReader:
             skipped.append(name)
             return {}
         if value is None:
-            self._request.warn(f"the value of {name} in {os.path.relpath(file.path)} is not in the store")
+            self._request.warn(f"the value of {name} in {format_path(file.path)} is not in the store")
         return {} if value is None else {name: value}
 
     def resolve_values(
@@ -129,7 +129,7 @@ class LineReader:
             resolver.require(outcomes)
         except NotFoundError:
             missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
-            folder = os.path.relpath(resolver.manifest.dotenvs[-1].directory)
+            folder = format_path(resolver.manifest.dotenvs[-1].directory)
             profile = resolver.manifest.profiles[-1]
             command = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
             self._request.warn(f"no value for {missing}; run `{command}`{'' if folder == '.' else f' in {folder}'}")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError
 from ...model import Ref
+from ...model.paths import format_path, identify_path
 from ...model.reference import format_reference
 from ...system.files.exchange import read_if_exists
 from ...system.git import read_committed_file
@@ -35,7 +36,7 @@ def plan_copies(layout: DotenvLayout) -> list[tuple[str, ManifestChange]]:
     """The missing files that have an example, each after the example's path."""
     copies = []
     for path, example in _find_examples(layout).items():
-        raw = None if os.path.lexists(path) else read_if_exists(os.path.realpath(example), CREDENTIALS_FILE)
+        raw = None if os.path.lexists(path) else read_if_exists(identify_path(example), CREDENTIALS_FILE)
         if raw is not None:
             copies.append((example, ManifestChange(path, None, raw)))
     return copies
@@ -58,10 +59,10 @@ def plan_blanks(layout: DotenvLayout, names: Iterable[str], deadline: Deadline) 
     lacking = [name for name in names if name in layout.table.variables and layout.find_primary_file(name) is None]
     for path in _list_paths(layout, None) if lacking else ():
         if _is_own(layout, path) and (yield from read_committed_file(path, deadline)) is None:
-            raw = _read_editable(os.path.realpath(path))
+            raw = _read_editable(identify_path(path))
             text, newline = raw or b"", b"\r\n" if b"\r\n" in (raw or b"") else b"\n"
             lines = [text.removesuffix(newline)] * bool(text) + [f"{name}=".encode() for name in lacking]
-            return ManifestChange(os.path.realpath(path), raw, newline.join([*lines, b""]))
+            return ManifestChange(identify_path(path), raw, newline.join([*lines, b""]))
     return None
 
 
@@ -75,7 +76,7 @@ def list_editable_files(layout: DotenvLayout, manifest: Manifest, deadline: Dead
     for path in _list_paths(layout, mode):
         if not _is_own(layout, path):
             continue
-        file = layout.read_file(path) or DotenvFile(path, os.path.realpath(path), mode, {})
+        file = layout.read_file(path) or DotenvFile(path, identify_path(path), mode, {})
         committed = yield from read_committed_file(path, deadline)
         if committed is None:
             untracked.append(file)
@@ -165,7 +166,7 @@ def _read_editable(path: str) -> bytes | None:
     raw = read_if_exists(path, CREDENTIALS_FILE)
     if b"\0" in (raw or b""):  # Windows PowerShell's `>` writes UTF-16
         raise ArgumentValueError(
-            f"cannot update {os.path.relpath(path)}, which is not UTF-8",
+            f"cannot update {format_path(path)}, which is not UTF-8",
             hint="save it as UTF-8, then run the command again",
         )
     return raw
@@ -203,4 +204,4 @@ def _list_paths(layout: DotenvLayout, mode: str | None) -> list[str]:
 
 def _is_own(layout: DotenvLayout, path: str) -> bool:
     """Whether a path stays in the repository; a manifest or a link may name any file."""
-    return is_within(os.path.realpath(path), layout.search_root)
+    return is_within(identify_path(path), layout.search_root)

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from ...errors import BestPracticeWarning, warn
 from ...formats.dotenv import read_values
+from ...model.paths import format_path
 from ...system.files.reading import read_regular_file
 from ..location import is_within
 from .delivery import DeliveryRequest, DotenvDelivery
@@ -54,7 +54,7 @@ def load_variables(
                 continue
             known = {**outer, **values, **variables}
             for name, text in read_values(
-                read_regular_file(file.real_path, MAX_DOTENV_BYTES), os.path.relpath(file.path), known
+                read_regular_file(file.real_path, MAX_DOTENV_BYTES), format_path(file.path), known
             ).items():
                 is_skipped = not layout.is_set_by_profile(name) and any(
                     delivery.router.is_loaded(layout, each) for each in layout.find_other_files(name, file)

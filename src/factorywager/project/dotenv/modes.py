@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
+from ...model.paths import make_relative_path
 from ...system.files.reading import read_regular_file
 
 TEST: Final = "test"
@@ -50,7 +51,7 @@ def normalize_modes(names: Iterable[str]) -> set[str]:
 
 def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
     """Whether a file's path below a folder names one of these modes: ``.env.test``, ``tests/.env``."""
-    relative = os.path.relpath(path, directory)
+    relative = make_relative_path(path, directory)
     if TEST in modes and not _TEST_FOLDERS.isdisjoint(relative.split(os.sep)[:-1]):
         return True
     return not modes.isdisjoint(normalize_modes(re.split(r"[./\\]", relative)))
@@ -58,7 +59,7 @@ def is_loaded_in(path: str, directory: str, modes: set[str]) -> bool:
 
 def is_test_path(path: str, directory: str) -> bool:
     """Whether a file of code below a folder is a test, or sets tests up: ``conftest.py``, ``src/setupTests.ts``."""
-    words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", os.path.relpath(path, directory)).lower())
+    words = re.findall("[a-z0-9]+", re.sub("(?=[A-Z][a-z])", " ", make_relative_path(path, directory)).lower())
     return any(word in ("conftest", "playwright", "cypress") or re.fullmatch(_TEST_PATTERN, word) for word in words)
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
+from ...model.paths import format_path
 from .loaders import is_expanded_again
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def report_undelivered(
         if primary is None or primary.mode is None or layout.is_unread(primary):
             lost.setdefault(problem, []).append(name)
         else:
-            left_to_loader.setdefault(os.path.relpath(primary.path), []).append(name)
+            left_to_loader.setdefault(format_path(primary.path), []).append(name)
     for problem, variables in lost.items():
         request.warn(f"your app does not get the profile's {', '.join(variables)}: {problem}")
     for path, variables in left_to_loader.items():
@@ -87,13 +87,13 @@ def _list_problems(layout: DotenvLayout, name: str, value: str | None, *, is_mem
     if value is None and is_written and is_restricted(name):
         yield "`fw run` takes no variable from a file that can make commands run other code; set it in your shell"
     elif value is None and is_written and is_member:
-        yield f"run the command in {os.path.relpath(layout.table.directory)}"
+        yield f"run the command in {format_path(layout.table.directory)}"
     elif value is None and is_written:
         yield "dotenv loaders differ on such a line; write each part as ${NAME}, and define it further up"
     if value is None or (base_line is not None and base_line.form == "reference"):
         return
     has_value = base_line is not None and base_line.form == "value"
-    where = ".env" if base is None else os.path.relpath(base.path)
+    where = ".env" if base is None else format_path(base.path)
     if has_value and is_expanded_again(layout.loaders, value):
         yield f"your dotenv loader would expand its $, because {where} sets it too; remove that line"
     for loader in layout.loaders:

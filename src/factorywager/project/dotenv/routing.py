@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
+from ...model.paths import format_path
 from .file_names import LOCAL_SUFFIX
 from .forms import choose_form, find_reference_obstacle, is_store_first
 from .loaders import UNKNOWN
@@ -178,10 +179,10 @@ class VariableRouter:
         from ..requirement import find_in_main_work_tree
 
         path = layout.resolve_path(layout.table.files[0])
-        missing = f"{os.path.relpath(path)} not found, so the command gets your secrets but not your other settings"
+        missing = f"{format_path(path)} not found, so the command gets your secrets but not your other settings"
         if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
             self._advise(
-                f"{missing}; run `{format_file_copy_command(other, os.path.relpath(path))}` to copy it from the main "
+                f"{missing}; run `{format_file_copy_command(other, format_path(path))}` to copy it from the main "
                 f"worktree"
             )
         elif layout.examples:
@@ -279,13 +280,13 @@ class VariableRouter:
             winners.append(setter)
         if winners:
             self._warn(
-                f"{name} is set in {os.path.relpath(winners[0])}, which takes precedence; use `fw run --only {name}` "
+                f"{name} is set in {format_path(winners[0])}, which takes precedence; use `fw run --only {name}` "
                 f"to pass the stored value instead"
             )
             return False
         paths = [*(file.path for file in competitors if layout.loaders), *self._list_setters(layout, name)]
         if paths := [path for path in paths if path not in map(layout.resolve_path, layout.table.hides)]:
-            text = f"{name} is also set in {os.path.relpath(paths[0])}, and this command gets the stored value"
+            text = f"{name} is also set in {format_path(paths[0])}, and this command gets the stored value"
             if (
                 layout.loaders
                 and layout.is_set_up
@@ -346,4 +347,4 @@ def _is_built(line: DotenvLine) -> bool:
 
 
 def _format_path(file: DotenvFile) -> str:
-    return os.path.relpath(file.path)
+    return format_path(file.path)

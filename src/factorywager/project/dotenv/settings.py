@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
+from ...model.paths import format_path
 from ...model.reference import SCHEME
 from ...model.settings import PREFIX
 from ..location import is_within
@@ -119,9 +120,9 @@ def read_settings(
         elif text is None and has_1password_reference(primary.lines[name].text):
             from ...model.op_references import describe_unresolved
 
-            outcome = outcome._replace(problem=describe_unresolved([name], os.path.relpath(source)))
+            outcome = outcome._replace(problem=describe_unresolved([name], format_path(source)))
         elif text is None:
-            outcome = outcome._replace(problem=f"its line in {os.path.relpath(source)} has a reference, not a value")
+            outcome = outcome._replace(problem=f"its line in {format_path(source)} has a reference, not a value")
         else:
             outcome = outcome._replace(status=ValueStatus.RESOLVED, value=Secret(os.fsencode(text)), source=source)
         outcomes[name] = outcome
@@ -143,7 +144,7 @@ def _parse(file: DotenvFile, environment: Mapping[str, str]) -> Mapping[str, str
     with suppress(OSError):
         return read_values(
             read_regular_file(file.real_path, MAX_DOTENV_BYTES),
-            os.path.relpath(file.path),
+            format_path(file.path),
             {**environment, **references},
         )
     return {}

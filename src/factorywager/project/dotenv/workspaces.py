@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from ...model.paths import format_path
 from .modes import find_scripts
 from .source_files import should_search_folder
 
@@ -26,7 +27,7 @@ def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     for folder, subfolders, files in os.walk(root):
         subfolders[:] = filter(should_search_folder, subfolders)
         if folder != root and "package.json" in files:
-            packages.add(os.path.relpath(folder))
+            packages.add(format_path(folder))
             subfolders.clear()
     return packages
 

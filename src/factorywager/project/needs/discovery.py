@@ -12,6 +12,7 @@ from ...errors import FactoryWagerError
 from ...flow import Deadline, Flow
 from ...flow.progress import OnProgress, ignore_progress
 from ...formats import dotenv, shell
+from ...model.paths import identify_path
 from .. import value_files
 from ..dotenv.file_names import is_backup_copy, is_example
 from ..location import MANIFEST_NAME
@@ -89,7 +90,7 @@ def _list_candidate_files(directory: str) -> Iterator[str]:
 
 
 def _format_path(directory: str, name: str) -> str:
-    return name if directory == os.path.realpath(os.curdir) else str(Path(directory, name))
+    return name if directory == identify_path(os.curdir) else str(Path(directory, name))
 
 
 def _add_file(
@@ -117,7 +118,7 @@ def _add_direnv_script(
     pending, seen = [path], set()
     while pending:
         file = pending.pop(0)
-        if (real := os.path.realpath(file)) in seen:
+        if (real := identify_path(file)) in seen:
             continue
         seen.add(real)
         try:
@@ -152,7 +153,7 @@ def _add_foreign_manifest(
     while pending:
         included = pending.pop(0)
         file = os.path.join(included.path, name) if os.path.isdir(included.path) else included.path
-        if (real := os.path.realpath(file)) in seen:
+        if (real := identify_path(file)) in seen:
             continue
         seen.add(real)
         try:

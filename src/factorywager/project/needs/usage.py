@@ -12,6 +12,7 @@ from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
 from ...model.named_tuple import NamedTuple
+from ...model.paths import make_relative_path
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link
 from ...system.files.reading import read_regular_file
@@ -83,7 +84,7 @@ def find_env_reads(
             continue
         rules.enter_directory(current, names)
         if current != directory and has_manifest(current, names):
-            project = os.path.relpath(current, directory)
+            project = make_relative_path(current, directory)
         subdirectories = []
         for entry in entries:
             if is_link(entry):
@@ -95,7 +96,7 @@ def find_env_reads(
                 count += 1
                 progress(Progress("scanning source code", count))
                 for path in [entry.path, *(_list_included(entry.path) if is_compose(entry.name) else ())]:
-                    relative = os.path.relpath(path, directory)
+                    relative = make_relative_path(path, directory)
                     try:
                         yield from (
                             LocatedRead(relative, use, project)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from ...errors import AccessDeniedError, CorruptError, FactoryWagerError, LockedError, NotFoundError
 from ...flow import Deadline, Flow, Work
 from ...model import Secret
+from ...model.paths import identify_path
+from ..location import is_within
 from ..manifest.compiled import Declaration
 from .source import SourceAnswer
 
@@ -79,8 +80,8 @@ class FileSource:
     def _read_bytes(self, deadline: Deadline) -> bytes:
         from ...system.files.reading import FileKind, read_user_file
 
-        real, root = os.path.realpath(self._path), os.path.realpath(self._root)
-        if os.path.commonpath([real, root]) != root and not self._allowed():
+        real = identify_path(self._path)
+        if not is_within(real, identify_path(self._root)) and not self._allowed():
             raise AccessDeniedError(
                 f"{self._path} is outside the project",
                 hint="review the manifest, then run `fw allow`",
@@ -99,7 +100,7 @@ class FileSource:
         try:
             return (
                 yield from decrypt_age_file(
-                    os.path.realpath(self._path), identity, self._environment, deadline, _MAX_BYTES
+                    identify_path(self._path), identity, self._environment, deadline, _MAX_BYTES
                 )
             )
         finally:

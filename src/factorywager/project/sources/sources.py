@@ -11,6 +11,7 @@ from ...errors import ArgumentValueError, BestPracticeWarning, FactoryWagerError
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
+from ...model.paths import identify_path
 from ...model.reference import is_reference
 from ...model.settings import Settings
 from ...operations import Operations
@@ -258,7 +259,7 @@ class ProjectSources:
         path, root = self._project.locate_source_file(name), self._project.root
         if path is None:
             raise ArgumentValueError(f"[sources.{name}] is missing the key 'path'")
-        if os.path.realpath(path) == self.served_path:
+        if identify_path(path) == self.served_path:
             return AbsentSource(name, path)
         identity_location = self._manifest.sources[name].get("auth", {}).get("identity", _DEFAULT_IDENTITY)
         identity = partial(self._read_credential, name, identity_location)

@@ -35,6 +35,7 @@ from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
+from ...model.paths import format_path, identify_path
 from ...model.settings import HOOK_STATE, OFFLINE, PROFILE, SOURCE_SETTINGS, is_behind_broker
 from ...model.wsl import build_wslenv
 from ...project.dotenv.modes import MODE_NAMES
@@ -215,9 +216,7 @@ def _list_watched(session: Session, shell: str, since: str, notes: list[str]) ->
     existing = [path for path in paths if path is not None and os.path.lexists(path)]
     absent = [path for path in paths if path is not None and path not in existing]
     # PowerShell and Nushell read a link's own time
-    return WatchedFiles(
-        since, [*existing, *(os.path.realpath(path) for path in existing if os.path.islink(path))], absent
-    )
+    return WatchedFiles(since, [*existing, *(identify_path(path) for path in existing if os.path.islink(path))], absent)
 
 
 def _list_sources(session: Session, project: Project) -> list[str]:
@@ -276,7 +275,7 @@ def _mention_new_worktree(session: Session, project: Project) -> None:
     if Trust().has_record(project) or is_behind_broker():
         return
     main = find_in_main_work_tree(os.path.join(project.root, MANIFEST_NAME))
-    if main and Trust().is_shell_allowed(project._replace(root=os.path.realpath(os.path.dirname(main)))):
+    if main and Trust().is_shell_allowed(project._replace(root=identify_path(os.path.dirname(main)))):
         mention_once(session.output, "the hook loads nothing in this worktree until you run `fw allow --shell` in it")
 
 
@@ -358,7 +357,5 @@ def _resolve_shell_values(
 
 
 def _report_untrusted_members(session: Session) -> list[str]:
-    apps = ", ".join(
-        os.path.relpath(each.project.directory) for each in _open_members(session) if not each.is_allowed()
-    )
+    apps = ", ".join(format_path(each.project.directory) for each in _open_members(session) if not each.is_allowed())
     return [f"factorywager: skipped {apps} (manifest changed); review it, then run `fw allow`"] if apps else []

@@ -11,6 +11,7 @@ from typing import Final
 from ...errors import ArgumentValueError, AuthenticationError, DeadlineError
 from ...flow import Deadline, Flow
 from ...model.home import user_home
+from ...model.paths import identify_path
 from ...model.settings import PREFIX
 from ...system.files.private import read_private
 from .access import MAX_TOKEN_SIZE, read_bao_variable
@@ -44,7 +45,7 @@ def find_saved_token(address: str, environment: Mapping[str, str], deadline: Dea
     # Only `bao` reads a token path, so `vault`'s file comes before VAULT_TOKEN_PATH, a name that scripts use too.
     if not environment.get("BAO_TOKEN_PATH") and (home := user_home()):
         text = bytearray(MAX_TOKEN_SIZE)
-        if found := read_private(os.path.realpath(f"{home}{os.sep}.vault-token"), memoryview(text)):
+        if found := read_private(identify_path(f"{home}{os.sep}.vault-token"), memoryview(text)):
             return text[: found.st_size].decode(errors="replace").strip()
     configured = read_bao_variable("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
     return _read_file(configured, deadline).strip() if configured else ""

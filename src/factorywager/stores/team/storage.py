@@ -11,6 +11,7 @@ from ...errors import ConflictError, NotFoundError, PlatformError, UnavailableEr
 from ...flow import Deadline, Flow
 from ...model import Secret
 from ...model.home import default_vault_directory
+from ...model.paths import identify_path
 from ...system.files import lock
 from ...system.files.descriptor import FileErrors
 from ...system.files.exchange import FileDraft, read_if_exists
@@ -86,7 +87,7 @@ def acquire_lock(path: str, deadline: Deadline) -> Flow[ExitStack]:
     directory = f"{home}{os.sep}team"
     for each in (home, directory):  # makedirs(3) gives the directories above the last the usual mode
         make_private_directory(each, _FILE_ERRORS)
-    file = os.path.realpath(path)
+    file = identify_path(path)
     acquire = partial(
         lock.acquire,
         deadline=deadline,

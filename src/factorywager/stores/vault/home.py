@@ -82,7 +82,7 @@ class VaultDirectory:
         """
         if self._path is None:
             given = self._given
-            self._path = default_vault_directory(self.settings) if given is None else os.path.realpath(given)
+            self._path = default_vault_directory(self.settings) if given is None else os.path.realpath(given)  # noqa: TID251
         return self._path
 
     def file(self, name: str) -> str:

@@ -22,6 +22,7 @@ from ...flow import Abandonable, Flow, Work
 from ...flow.fork_guard import fork_guard
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
+from ...model.paths import identify_path
 from ...model.ref import VAULT_KEYS_SERVICE
 from ...system.files.private import create_private, try_remove
 from ..provider import open_system_keyring
@@ -144,7 +145,7 @@ class VaultKeys:
         if mode is Mode.PASSPHRASE:
             return (yield from self._from_new_passphrase(header, ask or self._passphrase_file, terms, old_header))
         if mode is Mode.KEY_FILE:
-            path = os.path.realpath(key_file) if key_file else self.find_external_key_file()
+            path = identify_path(key_file) if key_file else self.find_external_key_file()
             if path is None:
                 return header._replace(key_file=f"vault-{header.generation}.key"), random_key()
             self._check_key_path(path)
@@ -361,7 +362,7 @@ class VaultKeys:
     def find_external_key_file(self) -> str | None:
         """The path of a key file that is not in the vault's directory; ``None`` if the settings name none."""
         path = self._home.settings.vault_key_file
-        return os.path.realpath(path) if path else None
+        return identify_path(path) if path else None
 
 
 def _derive_passphrase_key(passphrase: Secret, header: VaultHeader, terms: Terms) -> Flow[LockedBuffer]:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import errno
-import os
 
 from ...errors import ArgumentValueError
 from ...model import Secret
+from ...model.paths import identify_path
 from ...system.files.descriptor import find_value_span
 from ...system.files.private import read_private
 from .translate import VAULT_FILE_ERRORS, translate
@@ -62,7 +62,7 @@ def reveal_unicode_variants(passphrase: Secret) -> list[bytes]:
 def _read(path: str) -> tuple[Secret, Secret | None]:
     text = bytearray(_MAX_PASSPHRASE_SIZE + 1)
     try:
-        found = read_private(os.path.realpath(path), memoryview(text), VAULT_FILE_ERRORS)
+        found = read_private(identify_path(path), memoryview(text), VAULT_FILE_ERRORS)
         if found is None:
             raise translate(FileNotFoundError(errno.ENOENT, ""), path)
         if found.st_size > _MAX_PASSPHRASE_SIZE:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from ...errors import ArgumentValueError
+from ...model.paths import identify_path
 from ..files.reading import read_regular_file
 
 _MAX_FILE_SIZE: Final = 1 << 20  # bytes of an option file
@@ -94,7 +95,7 @@ def _find_home(environment: Mapping[str, str]) -> str:
 def _read_groups(path: str, names: Collection[str]) -> Options | None:
     """The options of these groups in an INI file; ``None`` if it has none of them.  A bare name means "true"."""
     try:
-        text = os.fsdecode(read_regular_file(os.path.realpath(path), _MAX_FILE_SIZE))
+        text = os.fsdecode(read_regular_file(identify_path(path), _MAX_FILE_SIZE))
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

@@ -7,12 +7,14 @@ import stat
 import sys
 from typing import Final
 
+from ...model.paths import identify_path
+
 _ALL: Final = 0o777
 
 
 def ignores_modes(path: str) -> bool:
     """Whether both a file and the root of its file system have mode 777, as everything on such a drive has."""
-    root = os.path.realpath(path)
+    root = identify_path(path)
     while not os.path.ismount(root) and root != os.path.dirname(root):
         root = os.path.dirname(root)
     try:

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Final
 
 from ...errors import ArgumentValueError, ConflictError
+from ...model.paths import identify_path
 from .descriptor import APPEND_FLAGS, CREATE_FLAGS, DEFAULT_FILE_ERRORS, FileErrors, flush_file, read_at
 from .exchange import rename_no_replace, replace, sync_directory
 from .private import create_private, require_write_access, try_remove, write_all
@@ -146,10 +147,10 @@ def _resolve_file_path(path: str) -> str:
     try:
         mode = os.stat(path).st_mode  # of /dev/stdout, whose real path is no file's
     except OSError:
-        return os.path.realpath(path)
+        return identify_path(path)
     if not stat.S_ISREG(mode):
         raise ArgumentValueError(f"{path} is {'a directory' if stat.S_ISDIR(mode) else 'not a regular file'}")
-    return os.path.realpath(path)
+    return identify_path(path)
 
 
 def append(path: str, data: bytes, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:

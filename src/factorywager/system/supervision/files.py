@@ -18,6 +18,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ...errors import PlatformError
+from ...model.paths import identify_path
 from ..files.descriptor import DEFAULT_FILE_ERRORS
 from ..files.private import write_all
 from ..files.writing import write_atomically
@@ -172,7 +173,7 @@ class FolderFiles:
 
             from . import ram_disk
 
-            self._path = os.path.join(os.path.realpath(gettempdir()), name)
+            self._path = os.path.join(identify_path(gettempdir()), name)
             self._begin(partial(ram_disk.remove, self._path))
             try:
                 ram_disk.mount(self._path)
@@ -211,7 +212,7 @@ def _find_memory_directory(environment: Mapping[str, str]) -> str:
             continue
         is_private = status.st_uid == os.geteuid() and not status.st_mode & 0o077
         is_shared = directory == _SHARED and status.st_uid == 0 and status.st_mode & stat.S_ISVTX
-        if (is_private or is_shared) and _get_filesystem_type(os.path.realpath(directory), mounts) in _IN_MEMORY:
+        if (is_private or is_shared) and _get_filesystem_type(identify_path(directory), mounts) in _IN_MEMORY:
             return directory
     raise PlatformError(
         "no in-memory directory (tmpfs) is available, and secrets must not be written to disk",

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import ArgumentValueError, BestPracticeWarning, PlatformError, warn
 from ...model.home import cache_directory
+from ...model.paths import identify_path
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -51,7 +52,7 @@ class WindowsFolder:
         try:
             os.makedirs(base, exist_ok=True)
             # Python from the Microsoft Store redirects this folder, and other programs see only the real path
-            self._path = os.path.join(os.path.realpath(base), os.path.basename(self._path))
+            self._path = os.path.join(identify_path(base), os.path.basename(self._path))
             argv = python_argv("-S", "-c", _CLEANER, self._path, IMPORT_PATH)
             self._cleaner = start_tied_to_parent(Command(argv, {}, os.environ.get("SYSTEMROOT")))
             self._lock = create_private_file(f"{self._path}.lock", delete_on_close=True)

@@ -26,6 +26,7 @@ from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreErr
 from ....formats.age.plugins import PluginRecipient
 from ....model import __version__
 from ....model.home import default_vault_directory
+from ....model.paths import identify_path
 from ....model.plurals import format_count
 from ....stores.provider import is_user_store
 from ....system.files.private import make_private_directory
@@ -156,7 +157,7 @@ def _record_backup(session: Session, destination: str) -> None:
         if is_user_store(session.store):
             local_backups.record_backup(session.store)
     if os.path.isdir(destination):
-        record_activity(os.path.realpath(destination), _name_store(session))
+        record_activity(identify_path(destination), _name_store(session))
 
 
 def _build_document(
@@ -230,7 +231,7 @@ def _install_timer(session: Session, options: Options, kind: str) -> Result[Back
     choose_scheduler(kind)  # fail before a recovery sheet is printed
     recipients, sheets = _choose_recipients(session, options)
     warn_if_passphrase_needed(session)
-    directory = os.path.realpath(options.file)
+    directory = identify_path(options.file)
     timer = ScheduledCommand(
         f"factorywager-backup-{hash_timer_name(directory, session.store)}",
         f"Back up the {session.store} store to {directory}",

@@ -13,6 +13,7 @@ from ....cli.project import current
 from ....errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ....flow import blocking
 from ....model.named_tuple import NamedTuple
+from ....model.paths import identify_path
 from ....model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
 from ....model.shell import quote_argument
 from ....project.delivery import check_declared
@@ -195,7 +196,7 @@ class AgentProject:
             or Settings.current(profile=options.profile).profiles == status["profiles"],
             "--store": options.store in (None, status["store"], status["flags"]["store"]),
             "--service": options.service in (None, status["flags"]["service"]),
-            "DIRECTORY": options.directory is None or Path.cwd().is_relative_to(os.path.realpath(status["root"])),
+            "DIRECTORY": options.directory is None or Path.cwd().is_relative_to(identify_path(status["root"])),
         }
         for option, is_same in agrees.items():
             if not is_same:

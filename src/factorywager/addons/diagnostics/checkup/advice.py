@@ -19,6 +19,7 @@ from ....flow import Deadline, Flow, blocking
 from ....formats import registry
 from ....migration.importing.finding import is_home
 from ....model.home import shorten_path
+from ....model.paths import identify_path, make_relative_path
 from ....model.ref import Ref
 from ....model.shell import chain_commands, quote_argument
 from ....project.location import COMMON_DOTENV_NAMES
@@ -110,7 +111,7 @@ class _Adviser:
         if exposure.kind in ("login", "text"):
             return self._fix_login(exposure)
         # A manifest in the home directory would give its secrets to everything below it.
-        is_project = exposure.kind == "dotenv" and not is_home(os.path.realpath(exposure.project or ""))
+        is_project = exposure.kind == "dotenv" and not is_home(identify_path(exposure.project or ""))
         return self._fix_project(exposure) if is_project else self._fix_profile(exposure)
 
     def _format_options(self, preview: FixPreview) -> str:
@@ -127,7 +128,7 @@ class _Adviser:
         preview = FixPreview(True) if self._deadline.passed else _run_dry_run(dry_run)
         if preview.clashing:
             return self._split_project(exposure, folder, preview.clashing)
-        files = [os.path.relpath(file, folder) for file in exposure.files]
+        files = [make_relative_path(file, folder) for file in exposure.files]
         file_arguments = [] if set(files) <= set(COMMON_DOTENV_NAMES) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
         command = " ".join(["fw import", *file_arguments]) + self._format_options(preview)

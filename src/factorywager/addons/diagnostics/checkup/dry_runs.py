@@ -24,6 +24,7 @@ from ....migration.mcp.wrapping import McpLauncher
 from ....migration.migrations import MigrationJob
 from ....migration.selection import MigrationSelection, select_values
 from ....model.home import shorten_path
+from ....model.paths import identify_path
 from ....model.ref import HELPERS_SERVICE, Ref
 from ....model.reference import Reference
 from ....model.settings import DEFAULT_SERVICE
@@ -138,7 +139,7 @@ class FixPlanner:
         self, exposure: Exposure, environment: Mapping[str, str], deadline: Deadline
     ) -> Flow[FixPreview]:
         """Plan `fw integrate` of an exposure's tool."""
-        tool, path = exposure.tool or "", os.path.realpath(exposure.files[0])
+        tool, path = exposure.tool or "", identify_path(exposure.files[0])
         paths = tool_paths(tool, environment)
         if path not in paths:
             return FixPreview(False, (f"`fw integrate {tool}` does not read this file.",))
@@ -212,10 +213,10 @@ def _exclude_names(names: Iterable[str]) -> tuple[str, ...]:
 def _find_format(exposure: Exposure, environment: Mapping[str, str]) -> str:
     """The format in which the checkup has read a tool's file."""
     forms = {
-        os.path.realpath(os.path.join(base, source.path)): source.form
+        identify_path(os.path.join(base, source.path)): source.form
         for base, source in list_locations(os.path.expanduser("~"), environment)
     }
-    return forms.get(os.path.realpath(exposure.files[0]), "text")
+    return forms.get(identify_path(exposure.files[0]), "text")
 
 
 def _has_moved_registry(texts: Sequence[str | None]) -> bool:

@@ -24,6 +24,7 @@ from ....migration.importing.readers import is_project_folder
 from ....migration.mcp.configs import is_mcp_file, parse_config
 from ....migration.mcp.tokens import find_tokens
 from ....model.op_references import has_op_reference
+from ....model.paths import identify_path
 from ....model.plurals import format_count
 from ....system.files.reading import decode_file_text
 from .findings import CheckupGap, Exposure, ExposureKind
@@ -187,7 +188,7 @@ def _is_exported_secret(name: str, value: str) -> bool:
 
 
 def _examine_mcp(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
-    if not is_mcp_file(os.path.realpath(source.path)) and not is_mcp_file(source.path):
+    if not is_mcp_file(identify_path(source.path)) and not is_mcp_file(source.path):
         yield from _examine_text(source._replace(tool="other"), raw)
         return
     by_obstacle: dict[str | None, list[str]] = {}
@@ -314,7 +315,7 @@ def _find_project(folder: str) -> str:
     if (top := find_repository_root(folder)) is not None:
         return top
     project = folder
-    while folder != os.path.dirname(folder) and not is_home(os.path.realpath(folder)):
+    while folder != os.path.dirname(folder) and not is_home(identify_path(folder)):
         project = folder if is_project_folder(folder) else project
         folder = os.path.dirname(folder)
     return project

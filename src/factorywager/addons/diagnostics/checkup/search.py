@@ -21,6 +21,7 @@ from ....errors import NotFoundError
 from ....flow.progress import OnProgress, Progress
 from ....flow.request import DIALOG_SECONDS
 from ....model.home import user_home
+from ....model.paths import identify_path
 from ....project.location import is_within
 from ....system.files.descriptor import CLOUD_ONLY_REASON, describe_skip_reason, is_in_cloud, is_link
 from ....system.files.reading import read_regular_file
@@ -105,7 +106,7 @@ class _Search:
         self.covers_home = False
         self._paths = paths
         self._home = home
-        self._real_home = home and os.path.realpath(home)
+        self._real_home = home and identify_path(home)
         self._guarded = [os.path.join(home or os.sep, name) for name in _GUARDED] if sys.platform == "darwin" else []
         self._folders: set[str] = set()
         self._lock = threading.Lock()
@@ -179,7 +180,7 @@ class _Search:
     def add_path(self, path: str) -> Iterator[_Task]:
         """Check a path that the user has specified; it is searched after the known locations."""
         try:
-            real = os.path.realpath(path, strict=True)
+            real = os.path.realpath(path, strict=True)  # noqa: TID251
         except (FileNotFoundError, NotADirectoryError):  # the argument is not repeated: it could be a secret
             which = f"PATH number {self._paths.index(path) + 1}" if len(self._paths) > 1 else "the path to check"
             raise NotFoundError(f"{which} does not exist", hint="specify a directory or a file") from None
@@ -201,7 +202,7 @@ class _Search:
             yield _Task(path, partial(self._start, path, FolderScope(place=".config", levels=5, depth=1)), rank=_LATE)
 
     def _start(self, path: str, settings: FolderScope | None = None) -> Iterator[_Task | CheckupGap]:
-        status, real = os.stat(path), os.path.realpath(path)
+        status, real = os.stat(path), identify_path(path)
         if stat.S_ISDIR(status.st_mode):
             top = find_worktree_root(real)
             scope = settings or FolderScope(is_project=top is not None, clone=GitClone(top) if top else None)
@@ -252,7 +253,7 @@ class _Search:
 
     def _follow(self, link: str, parent: str, scope: FolderScope) -> Iterator[_Task | CheckupGap]:
         """Search a folder that is linked at the top, such as ``~/code``, unless the link leads upwards."""
-        real = os.path.realpath(link)
+        real = identify_path(link)
         if os.path.isdir(real) and not is_within(parent, real):
             yield from self._list(link, real, os.stat(real).st_dev, scope)
 
@@ -265,7 +266,7 @@ class _Search:
         )  # to have credentials; any other file that cannot be read or parsed is no gap
         try:
             status = os.stat(source.path)
-            real = real or os.path.realpath(source.path)
+            real = real or identify_path(source.path)
             # A pipe, such as that of `fw project env-file`, has no contents at rest, and opening it would wake its
             # writer.
             if real in self.files or not stat.S_ISREG(status.st_mode) or (not is_expected and status.st_size > size):

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ....model import Info, Ref
+from ....model.paths import format_path
 from ....project.manifest.policy import compute_due_date
 from .overview import Overview, SecretOrigin
 
@@ -98,7 +98,7 @@ def _find_missing(inventory: Inventory) -> Iterator[str]:
                 missing += [name for name in group.members if name not in present]
             elif not group.present:
                 missing.append(" or ".join(group.members))
-        yield from (name if resolver is first else f"{name} ({os.path.relpath(folder)})" for name in missing)
+        yield from (name if resolver is first else f"{name} ({format_path(folder)})" for name in missing)
 
 
 def _has_value(inventory: Inventory, resolver: Resolver, name: str) -> bool:

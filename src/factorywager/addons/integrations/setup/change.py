@@ -6,7 +6,6 @@ shows that it gets the login from the store before the old copy is lost.
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from shlex import quote
@@ -15,6 +14,7 @@ from typing import Any, Final, TypeAlias
 
 from ....errors import ConflictError, CorruptError, NotFoundError
 from ....model.named_tuple import NamedTuple
+from ....model.paths import identify_path
 
 Exists: TypeAlias = Callable[[str], bool]
 
@@ -68,7 +68,7 @@ def build_launcher(path: str, text: str | None, program: str, beginning: str = S
         from ....system.files.reading import FileKind
 
         # an installer's launcher has the path of its Python, so it works under any name and in any directory
-        launcher = read_if_exists(os.path.realpath(program), FileKind("an executable", 16 << 20))
+        launcher = read_if_exists(identify_path(program), FileKind("an executable", 16 << 20))
         if not is_executable(launcher):
             raise NotFoundError(f"executable not found: {path}", hint=f"copy {program} to that path, then try again")
         return (launcher or b"").decode("utf-8", "surrogateescape")

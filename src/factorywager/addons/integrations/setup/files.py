@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from ....errors import ConflictError, UnavailableError
 from ....flow import Flow
 from ....model.home import user_home
+from ....model.paths import identify_path
 from ....system.files.descriptor import FileErrors
 from ....system.files.exchange import FileDraft, read_if_exists
 from ....system.files.private import make_public_directory, remove
@@ -125,4 +126,4 @@ def tool_paths(tool: str, environment: Mapping[str, str] = os.environ, root: str
     home = root or user_home()
     if home is None:
         raise UnavailableError("no home directory found")
-    return [os.path.realpath(path) for path in registry.integration(tool).paths(environment, home, os.path.lexists)]
+    return [identify_path(path) for path in registry.integration(tool).paths(environment, home, os.path.lexists)]

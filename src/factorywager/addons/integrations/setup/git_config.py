@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from ....errors import PlatformError
 from ....flow import Deadline, Flow
+from ....model.paths import identify_path
 from ....system.processes import Command, RunProcess, find_program
 
 _TIMEOUT: Final = 30.0  # seconds
@@ -72,8 +73,8 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
     pending, seen = _find_includes(general, environment), set()
     while pending:
         path = pending.pop()
-        if os.path.realpath(path) not in seen and os.path.isfile(path):
-            seen.add(os.path.realpath(path))
+        if identify_path(path) not in seen and os.path.isfile(path):
+            seen.add(identify_path(path))
             found = yield from _list_settings(git, outside, "--file", path)
             conditional += found
             pending += _find_includes(found, environment)
@@ -111,7 +112,7 @@ def _find_includes(settings: Iterable[GitSetting], environment: Mapping[str, str
 
 def _resolve_origin(setting: GitSetting) -> GitSetting:
     """A relative origin, such as ``.git/config``, is relative to the repository's root, and stays as it is."""
-    return setting._replace(origin=os.path.realpath(setting.origin)) if os.path.isabs(setting.origin) else setting
+    return setting._replace(origin=identify_path(setting.origin)) if os.path.isabs(setting.origin) else setting
 
 
 def list_helpers(settings: Iterable[GitSetting], url: str) -> list[GitSetting]:

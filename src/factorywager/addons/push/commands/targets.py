@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....detection.tokens import identify_token
 from ....errors import ArgumentValueError, NotFoundError
+from ....model.paths import identify_path, make_relative_path
 from ....project.dotenv.modes import normalize_modes
 from ....project.manifest.compiled import DEFAULT_PROFILE
 from ....records.pushes import PushRecord, PushTarget
@@ -44,7 +45,7 @@ def build_record(session: Session, options: Options, project: Project, known: Se
         raise ArgumentValueError(
             "--environment is only for Vercel", hint="put the CLI's own option after --, such as `-- --env staging`"
         )
-    folder = os.path.relpath(os.path.realpath(os.curdir), os.path.realpath(project.root)).replace(os.sep, "/")
+    folder = make_relative_path(identify_path(os.curdir), identify_path(project.root)).replace(os.sep, "/")
     target = PushTarget(host, folder, profiles, environment, options.arguments)
     new = PushRecord(target, HOSTS[host](target).label, project.root, None, False, {})
     record = next((each for each in known if each.target == target), new)

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from ....errors import PlatformError
+from ....model.paths import identify_path
 from ....system.files.reading import read_regular_file
 from ....system.http_network import is_localhost
 from ...databases.redis_session import RedisReply, RedisSession
@@ -81,7 +82,7 @@ def _read_included(directives: Directives, depth: int) -> Iterator[tuple[str, st
 
 def _read_directives(path: str) -> Directives:
     directives = []
-    for line in os.fsdecode(read_regular_file(os.path.realpath(path), _MAX_FILE_SIZE)).splitlines():
+    for line in os.fsdecode(read_regular_file(identify_path(path), _MAX_FILE_SIZE)).splitlines():
         words = line.split()
         if len(words) > 1 and (name := words[0].strip("\"'").lower()) in ("user", "include", "loadmodule"):
             directives.append((name, shlex.split(line)[1] if words[1][0] in "\"'" else words[1]))

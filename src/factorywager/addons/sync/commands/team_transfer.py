@@ -12,6 +12,7 @@ from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....model.paths import format_path
 from ....model.plurals import format_count
 from ....model.ref import describe_store, variable_to_entry_name
 from ....project.team_file import MANUAL_SETUP_HINT
@@ -184,7 +185,7 @@ def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
         {
             f"with --profile {each.manifest.profiles[-1]}"
             if each.directory == project.directory
-            else f"in {os.path.relpath(each.directory)}"
+            else f"in {format_path(each.directory)}"
             for each in places
         }
     )

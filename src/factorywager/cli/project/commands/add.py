@@ -12,6 +12,7 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from ....errors import ArgumentValueError, ConflictError
+from ....model.paths import identify_path
 from ....model.ref import variable_to_entry_name
 from ....project.kinds.registry import TypeSpecificationError, parse_type
 from ....project.manifest.tree import ManifestTree, parse_manifest
@@ -90,7 +91,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
             hint="add --public if the value is not a secret; otherwise omit --default and run `fw setup` to store it",
         )
     project = current.project(session)
-    file = find_nearest_manifest(os.path.realpath(os.curdir), project.root)
+    file = find_nearest_manifest(identify_path(os.curdir), project.root)
     existing = project.manifest.declarations.get(options.name)
     own_keys = _read_own_declarations(file).get(options.name)
     is_implied = existing is not None and own_keys == {} and _has_stored_value(session, options.name)

@@ -13,9 +13,9 @@ also trusts the manifests of the apps.
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
+from ....model.paths import format_path
 from ...options import DryRunOptions, ProjectOptions, flag
 from ...results import Result
 from ...session import Session
@@ -62,7 +62,7 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
     from ....project.delivery import list_deliverable
 
     if shell:
-        apps = ", ".join(os.path.relpath(each.directory) for each in members)
+        apps = ", ".join(format_path(each.directory) for each in members)
         also = f" The manifests in {apps} are allowed too." if apps else ""
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         exception = f" except {', '.join(files)} (passed as files)" if files else ""

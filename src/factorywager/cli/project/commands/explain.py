@@ -7,10 +7,10 @@ declaration, and which commands receive the variable. The value is never printed
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING, Any
 
 from ....formats.toml_writing import format_toml_value
+from ....model.paths import format_path
 from ....model.ref import escape_text
 from ....project.inventory import take_inventory
 from ....project.manifest.compiled import DELIVERIES
@@ -145,7 +145,7 @@ def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[Locat
                 if place.is_selected and place.kind == "dotenv"
                 else []
             ),
-            *([f"for {os.path.relpath(folder)}"] if folder != resolver.project.directory else []),
+            *([f"for {format_path(folder)}"] if folder != resolver.project.directory else []),
             *([f"for the profile {profile}"] if profile not in resolver.manifest.profiles else []),
             *(["protected"] if place.is_protected else []),
             *([f"could not be checked: {place.error}"] if place.error else []),

@@ -7,11 +7,11 @@ command lists the stored values that remain, and how to delete them. To remove b
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
+from ....model.paths import format_path
 from ....model.ref import describe_store, format_ref_arguments
 from ....model.shell import quote_argument
 from ....project.delivery import check_declared
@@ -42,7 +42,7 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
     return Result(
         lambda: {
             "name": options.name,
-            "path": os.path.relpath(removal.change.path),
+            "path": format_path(removal.change.path),
             "remaining": [{"store": store, "service": ref.service, "name": ref.name} for store, ref in remaining],
             "dry_run": options.dry_run,
         },
@@ -61,5 +61,5 @@ def _describe_values(session: Session, places: Sequence[ValueLocation]) -> Itera
         elif place.error is not None:
             yield f"A value may remain in {place.description}, which could not be checked: {place.error.message}."
         elif place.kind in ("store", "file", "dotenv"):
-            where = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+            where = format_path(place.description) if place.kind == "dotenv" else place.description
             yield f"A value remains in {where}."

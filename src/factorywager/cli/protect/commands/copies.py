@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....errors import FactoryWagerError
 from ....model import Ref
+from ....model.paths import format_path
 from ....project import requirement
 from ....records.last_backup import find_last_backup
 from ...project import current
@@ -29,7 +30,7 @@ def describe_place(place: ValueLocation) -> str:
     """Return a line for a place of a variable that the command has left as it is."""
     if place.kind == "manifest":
         return f"{place.description}, which could not be loaded: {place.error}"
-    location = os.path.relpath(place.description) if place.kind == "dotenv" else place.description
+    location = format_path(place.description) if place.kind == "dotenv" else place.description
     unknown = "" if place.error is None else f", which could not be checked: {place.error}"
     return f"{place.variable} in {requirement.describe_place(location)}{unknown}"
 
@@ -72,7 +73,7 @@ def _find_in_entries(
 
 def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> Iterator[str]:
     directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
-    paths = {os.path.relpath(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
+    paths = {format_path(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
     for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw project env-file`
         with suppress(OSError), open(path, "rb") as file:
             for label in _list_contained(session, plans, file.read(_MAX_DOTENV_SIZE)):

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....errors import FactoryWagerError
+from ....model.paths import identify_path
 from ....model.ref import looks_like_variable, variable_to_entry_name
 from ....model.standard_names import variable_for_name
 from ....project.manifest.compiled import DEFAULT_PROFILE
@@ -85,7 +85,7 @@ class PendingDeclaration(NamedTuple):
             return [format_sentence(by_hand)]
         try:
             # Read now: the value's prompt may have waited for long.
-            file = find_nearest_manifest(os.path.realpath(self.project.directory), self.project.root)
+            file = find_nearest_manifest(identify_path(self.project.directory), self.project.root)
             with keep_permission(self.variable, session.settings.profiles):
                 file.plan_variable(self.variable, self.keys).write(dry_run=session.dry_run)
         except FactoryWagerError as error:

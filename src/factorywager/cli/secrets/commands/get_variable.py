@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ....errors import AccessDeniedError, CorruptError, NotFoundError
 from ....model import Ref, Secret
+from ....model.paths import format_path
 from ....model.ref import variable_to_entry_name
 from ....model.reference import Reference
 from ....model.settings import FORWARDED_STORE
@@ -122,7 +122,7 @@ def _find_undeclared(session: Session, name: str) -> EntryValue | None:
     for variable in variables:
         members = naming.list_apps_declaring(session, variable)
         if len(members) > 1:
-            folders = ", ".join(os.path.relpath(each.directory) for each in members)
+            folders = ", ".join(format_path(each.directory) for each in members)
             raise NotFoundError(f"{variable} has its own value in each of {folders}", hint="run this in one of them")
         for member in members:
             with closing(current.create_resolver(session, member)) as resolver:

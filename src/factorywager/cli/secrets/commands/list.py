@@ -22,6 +22,7 @@ from ....errors import CorruptError, FactoryWagerError, NotFoundError, Unavailab
 from ....model import Foreign, Info, Ref, Secret
 from ....model.home import records_directory
 from ....model.named_tuple import NamedTuple
+from ....model.paths import format_path
 from ....model.ref import escape_text
 from ....project.location import get_current_directory, may_have_project
 from ...options import InternalOptions, flag, optional
@@ -213,7 +214,7 @@ def _list_other_profiles(inventory: Inventory) -> list[str]:
         dict.fromkeys(
             f"the profile {each.manifest.profiles[-1]}"
             if each.project.directory == directory
-            else os.path.relpath(each.project.directory)
+            else format_path(each.project.directory)
             for each in others
         )
     )

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ....errors import FactoryWagerError, NotFoundError
+from ....model.paths import identify_path
 from ....model.ref import validate_name
 from ...options import DryRunOptions, argument
 from ...project import current
@@ -44,7 +45,7 @@ def _connect(session: Session, options: Options) -> Iterator[str]:
         if current.project(session).manifest.reads_team:
             return
         was_allowed = Trust().is_allowed(current.project(session))
-        changed = connect_team_file(os.path.realpath(os.curdir), dry_run=options.dry_run)
+        changed = connect_team_file(identify_path(os.curdir), dry_run=options.dry_run)
         if was_allowed and not options.dry_run:  # these lines are its user's own
             Trust().allow(current.load_project(session, session.settings.profiles))
     except NotFoundError:

@@ -5,10 +5,10 @@ The old key cannot open the rekeyed vault, but it still opens earlier copies of 
 
 from __future__ import annotations
 
-import os
 from typing import TYPE_CHECKING
 
 from ....errors import ArgumentValueError
+from ....model.paths import identify_path
 from ....model.ref import escape_text
 from ....model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
 from ....stores.vault.wire import Mode
@@ -93,8 +93,8 @@ def _list_outdated_settings(session: Session, options: Options, mode: Mode | Non
     ):
         if setting and mode is not setting_mode:
             lines.append(f"unset {variable}: it is not used in {mode} mode")
-        elif setting and new and os.path.realpath(setting) != os.path.realpath(new):
-            lines.append(f"set {variable} to {escape_text(os.path.realpath(new))}: it still points to the old file")
+        elif setting and new and identify_path(setting) != identify_path(new):
+            lines.append(f"set {variable} to {escape_text(identify_path(new))}: it still points to the old file")
     if settings.vault_mode and settings.vault_mode != mode:
         lines.append(f"set {VAULT_MODE.variable} to {mode}, or the vault will be rejected")
     return lines

@@ -11,6 +11,7 @@ from typing import Any, Final
 from ....errors import CorruptError
 from ....formats.compose import list_definitions, list_values
 from ....formats.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
+from ....model.paths import make_relative_path
 from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
 
@@ -37,7 +38,9 @@ def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
         return
     text = decode_yaml(raw)
     try:
-        documents = [each for each in read_documents(text, os.path.relpath(path, tree.top)) if isinstance(each, dict)]
+        documents = [
+            each for each in read_documents(text, make_relative_path(path, tree.top)) if isinstance(each, dict)
+        ]
     except CorruptError as error:
         caveat = Caveat(error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE)
         blocks = re.findall(r"env_file:(.*(?:\n *(?:- |path:|required:).*)*)", blank_yaml_comments(text))

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import Final
 
+from ....model.paths import make_relative_path
 from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
 from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script
@@ -114,7 +115,7 @@ def _add_node_options_caveats(
 ) -> list[LoaderUse]:
     """Mark the loaders that depend on the preload where a script drops it."""
     dropping = {
-        package.folder: os.path.relpath(package.path, tree.top).replace("{", "{{").replace("}", "}}")
+        package.folder: make_relative_path(package.path, tree.top).replace("{", "{{").replace("}", "}}")
         for package in packages
         for line in package.scripts
         if any("NODE_OPTIONS" not in value for value in _SETS_NODE_OPTIONS.findall(line))
