@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, TypeAlias
 
@@ -140,7 +140,12 @@ class ObserverMiddleware:
 
 def get_affected_names(operation: Operation, result: Any) -> tuple[str, ...]:
     """The entries that an operation names, or has read."""
-    return operation.names or (tuple(result) if operation.verb is Verb.GET_MANY else ())
+    return tuple(result) if _has_read_service(operation, result) else operation.names
+
+
+def _has_read_service(operation: Operation, result: object) -> bool:
+    """Whether ``result`` has the values of a whole service by name. `administer` returns anything, with any verb."""
+    return operation.verb is Verb.GET_MANY and not operation.names and isinstance(result, Mapping)
 
 
 def _adjust_for_text(
@@ -151,7 +156,7 @@ def _adjust_for_text(
 
     if isinstance(result, Secret):
         return (outcome if is_text(result) else CorruptError.code), names
-    if operation.verb is Verb.GET_MANY and not operation.names:
+    if _has_read_service(operation, result):
         names = tuple(name for name, value in result.items() if not isinstance(value, Secret) or is_text(value))
     return outcome, names
 

@@ -14,10 +14,14 @@ from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.middleware import audit
 from factorywager.middleware.audit import anchors, switching
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.format.record import LogRecord
 from factorywager.middleware.audit.format.state import REQUIRED
 from factorywager.middleware.audit.log import AuditLog
+from factorywager.middleware.observers import Event, ObserverMiddleware
+from factorywager.middleware.protection.keys import KeyRecords
 from factorywager.model import Ref, Secret
-from factorywager.model.operation import Caller
+from factorywager.model.operation import Caller, Verb
 from factorywager.operations import Operations
 from harness.mocks.full_store import FOREIGN, FullStore, Recorder
 from middleware.audit.workshop import SERVICE, TOKEN, entries, operations, turned_on, verdict
@@ -169,3 +173,24 @@ def test_a_change_is_done_though_the_store_cannot_remember_the_log(monkeypatch: 
     monkeypatch.setattr(AuditLog, "mark_anchored", stopped)
     run(operations().set(TOKEN, Secret("made-up")))
     assert entries()[-1].record.op == "set"
+
+
+@pytest.mark.parametrize("result", [KeyRecords([object()], [], ["damaged"]), None, True, [1], iter([b""])])
+def test_no_result_of_a_custom_action_is_taken_for_names(result: object) -> None:
+    def act(store: object, terms: object) -> Flow[object]:
+        yield from ()
+        return result
+
+    turned_on()
+    events: list[Event] = []
+    store = operations(links=[ObserverMiddleware([events.append])]).internally("test")
+    for verb in Verb.ALL:
+        assert run(store.administer(verb, act, SERVICE)) is result
+    assert [event.names for event in events] == [()] * len(Verb.ALL)
+    assert [names for _, names, _ in told()] == [[]] * len(Verb.ALL)
+
+
+def test_lists_that_1_5_0_wrote_in_place_of_names_are_skipped() -> None:
+    record = LogRecord(1, 1, "get_many", {"of": {"service": SERVICE, "names": [[], [], ["damaged"]]}})
+    event = AuditEvent("log", record, {})
+    assert (event.names, event.refs, event.entries_label) == ([], [], SERVICE)

@@ -43,13 +43,13 @@ class AuditEvent(NamedTuple):
     @property
     def names(self) -> list[str]:
         """The entries."""
-        return [*self._subject.get("names", ()), *(name for _, name, _ in self._subject.get("reads", ()))]
+        return [*self._direct_names, *(name for _, name, _ in self._subject.get("reads", ()))]
 
     @property
     def refs(self) -> list[Ref]:
         """The entries, each with its service: reads that the cache has answered may be of several."""
         reads = [Ref(service, name) for service, name, _ in self._subject.get("reads", ())]
-        return [*(Ref(self.service, name) for name in self._subject.get("names", ())), *reads]
+        return [*(Ref(self.service, name) for name in self._direct_names), *reads]
 
     @property
     def entries_label(self) -> str:
@@ -74,6 +74,11 @@ class AuditEvent(NamedTuple):
     def seconds(self) -> float:
         """The duration; 0 if it is not known."""
         return float(self.record.members.get("us", 0)) / 1e6
+
+    @property
+    def _direct_names(self) -> list[str]:
+        """The entries that were not read from the cache. For a restore, 1.4 and 1.5.0 wrote lists in their place."""
+        return [name for name in self._subject.get("names", ()) if isinstance(name, str)]
 
     @property
     def _subject(self) -> Mapping[str, Any]:
