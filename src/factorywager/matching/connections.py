@@ -55,8 +55,8 @@ _ADDRESS: Final = re.compile(
 )
 _GO: Final = re.compile(r"(?P<user>[^:/@\s]{1,128}):(?P<password>.+)@[a-z0-9]+\([^()\s]*\)/\S*")
 _ORACLE: Final = re.compile(
-    r"(?:jdbc:oracle:[a-z0-9]+:)?(?P<user>[A-Za-z][A-Za-z0-9_$#]*)/(?P<password>\"[^\"]+\"|[^@/\s\"]+)@"
-    r"(?://)?[A-Za-z0-9._-]+(?::[0-9]+)?(?:[:/][A-Za-z0-9._-]+)?"
+    r"(?:jdbc:oracle:[a-z0-9]+:)?(?P<user>[A-Za-z][A-Za-z0-9_$#]+)/(?P<password>\"[^\"]+\"|[^@/\s\"]+)@"
+    r"(?://)?[A-Za-z0-9._-]{2,}(?::[0-9]+)?(?:[:/][A-Za-z0-9._-]+)?"
 )
 _HEADER: Final = re.compile(r"(?i)(?:[a-z-]{1,40}:\s*)?(?P<kind>bearer|basic|token|apikey) +(?P<value>\S+)")
 _LOGIN: Final = re.compile(r"(?![A-Za-z]:[\\/])(?P<user>[A-Za-z0-9_.+@-]{1,128}):(?!//|[0-9]{1,5}\Z)(?P<password>\S.*)")
@@ -77,6 +77,16 @@ def looks_like_key(text: str) -> bool:
     return _KEY.fullmatch(text) is not None and _WORDS.fullmatch(text) is None and entropy(text) >= _MIN_ENTROPY
 
 
+def is_connection_field(name: str) -> bool:
+    """Whether connection strings have a field with this name, such as ``Initial Catalog`` or ``pwd``."""
+    short = _shorten_name(name)
+    return short in _PASSWORDS or short in _PUBLIC
+
+
+def _shorten_name(name: str) -> str:
+    return re.sub(r"[\s_-]", "", name).lower()
+
+
 def _make_member(
     document: Document,
     name: str,
@@ -85,7 +95,7 @@ def _make_member(
     write: Callable[[str], str],
     secret: bool | None = None,
 ) -> FoundValue:
-    short = re.sub(r"[\s_-]", "", name).lower()
+    short = _shorten_name(name)
     if secret is None:
         secret = True if short in _PASSWORDS else False if short in _PUBLIC else None
     place = document.make_slot(*span, lambda new: write(new).encode())
@@ -297,6 +307,7 @@ def _login(document: Document) -> Iterator[FoundValue]:
     return _parse_user_password(document, _LOGIN)
 
 
-# The forms in the order in which a text is tried; a text of the latter ones may be a password.
-CERTAIN_PARSERS: Final = (_url, _parse_go_dsn, _oracle, _pairs, _conninfo, _read_comma_list, _query, _header)
+# The forms in the order in which a text is tried. A random password can look like pairs, or like a likely form.
+CERTAIN_PARSERS: Final = (_url, _parse_go_dsn, _oracle, _header)
+PAIR_PARSERS: Final = (_pairs, _conninfo, _read_comma_list, _query)
 LIKELY_PARSERS: Final = (_address, _login)

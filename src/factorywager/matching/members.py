@@ -22,6 +22,7 @@ from ..formats.kube_manifests import decode_base64_text, make_base64_writer
 from ..formats.names import make_display_key
 from ..formats.recognition import detect_format
 from . import connections
+from .tls_names import is_tls_option
 
 _BASE64: Final = re.compile(r"[A-Za-z0-9+/]{16,}+(?:\r?\n[A-Za-z0-9+/]+)*+={0,2}")
 _URL: Final = r"[A-Za-z][A-Za-z0-9+.-]{1,40}://"
@@ -58,6 +59,10 @@ MemberReader: TypeAlias = Callable[[Document], list[FoundValue]]
 _ORDER: Final = ("toml", "ini", "dotenv")  # of formats, for a text that several can read
 # A document of one line: an assignment, or a line of netrc, .npmrc or pgpass.
 _LINE: Final = re.compile(r"(?:export )?(?P<name>[A-Za-z_][A-Za-z0-9_.-]{0,80})(?:=|: +)|machine\s|//|(?:[^:\s]+:){4}")
+_FIELD_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_ .:-]*")
+_BEFORE_FIELD: Final = r"""[\s;,&?|{(<\["'`$-]"""
+# Many random keys have the letters `pw`. Real names, such as `db_pw`, end with them.
+_PW_BY_CHANCE: Final = re.compile(r"(?i)[0-9][a-z]*pw|pw(?!d|\Z)")
 _URL_START: Final = re.compile(rf"[\"']?{_URL}")
 _JSON_ASSIGNMENT: Final = re.compile(r"""(?s)(?:export )?[A-Za-z_][A-Za-z0-9_]{0,80}=['"]?\{\s*\\?".*\}['"]?""")
 
@@ -83,11 +88,29 @@ def parse_members(text: str) -> ValueMembers | None:
         document = Document(body.encode(), "the value")
     except (CorruptError, UnicodeEncodeError):
         return None
-    for read, is_certain in _list_readers(document):
+    for read, certainty in _list_readers(document):
         with suppress(CorruptError, ArgumentValueError, UnavailableError):
             if found_values := read(document):
+                is_certain = certainty
+                if is_certain is None:
+                    is_certain = any(_is_known_field(found, body) for found in found_values)
                 return ValueMembers(found_values, is_certain, partial(_replace_member, body, text[len(body) :], read))
     return None
+
+
+def _is_known_field(found: FoundValue, text: str) -> bool:
+    """Whether somebody wrote this pair on purpose. A random key with ``=``, ``:`` or ``,`` has pairs by chance."""
+    if _URL_START.match(found.value):
+        return True
+    if not _FIELD_NAME.fullmatch(found.key) or _PW_BY_CHANCE.search(found.key):
+        return False
+    if not re.search(rf"(?:\A|{_BEFORE_FIELD}){re.escape(found.key)}", text):
+        return False
+    return (
+        connections.is_connection_field(found.key)
+        or is_tls_option(found.key)
+        or classify_name(found.key, found.value) is True
+    )
 
 
 def _replace_member(text: str, tail: str, read: MemberReader, found: FoundValue, value: str) -> str:
@@ -121,8 +144,11 @@ def _quote_like_original(raw: bytes, place: Slot, value: str) -> bytes:
     return mark + plain + mark if _SAFE_UNQUOTED.fullmatch(plain) or (mark and plain.isalnum()) else written
 
 
-def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
-    """Yield the readers to try, the most certain first, each with whether its result is certain."""
+def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool | None]]:
+    """Yield the readers to try, the most certain first, each with whether its result is certain.
+
+    With ``None``, it is certain only if it has a known field.
+    """
     text = document.text
     if text.lstrip()[:1] in ("{", "[", '"'):
         yield _make_format_reader("json"), True
@@ -139,17 +165,20 @@ def _list_readers(document: Document) -> Iterator[tuple[MemberReader, bool]]:
     is_short = len(text) <= connections.MAX_LENGTH
     for parser in connections.CERTAIN_PARSERS if is_short else ():
         yield _make_numbering_reader(parser), True
+    pair_certainty = True if "\n" in text else None
+    for parser in connections.PAIR_PARSERS if is_short else ():
+        yield _make_numbering_reader(parser), pair_certainty
     line = None if is_document else _LINE.match(text)
     if line is not None and (
         line["name"] is None or classify_name(line["name"], text[line.end() :]) or _URL_START.match(text, line.end())
     ):
-        yield _make_format_reader(_detect_format_name(text)), True
+        yield _make_format_reader(_detect_format_name(text)), True if line["name"] is None else None
     for parser in connections.LIKELY_PARSERS if is_short else ():
         yield _make_numbering_reader(parser), False
     if is_document:
         yield _make_numbering_reader(_read_pass_entry), True
         yield _make_numbering_reader(_two_lines), False
-    yield _make_numbering_reader(_read_assignments), True
+    yield _make_numbering_reader(_read_assignments), pair_certainty
 
 
 def _make_format_reader(name: str | None) -> MemberReader:

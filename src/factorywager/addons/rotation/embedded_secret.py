@@ -5,6 +5,7 @@ Everything else in the entry is kept. An entry with several secrets is rejected 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from typing import Final
 
@@ -17,6 +18,10 @@ from ...model import Secret
 from .driver import Driver
 
 MEMBER_OPTION: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}
+
+_LOGIN_PART: Final = re.compile(
+    r'(?i)(?:\A|(?:auth|login|credentials?|creds|userinfo|dsn|url|uri)"?\.)(?:user|password)\Z'
+)
 
 
 def extract_secret(value: Secret, member: str | None = None) -> Secret:
@@ -84,9 +89,10 @@ def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None
     every = find_secret_parts(text, include_public=member is not None)
     if not every.is_certain or text.startswith("-----BEGIN "):
         return None
+    parts = [part for part in every if part.is_certain or _is_within_login(part)]
     # what holds another one in the same place, such as the login that docker has in base64, follows it
-    names = [part.name for part in every]
-    inner = [part for part in every if not any(name.startswith(f"{part.name}.") for name in names)]
+    names = [part.name for part in parts]
+    inner = [part for part in parts if not any(name.startswith(f"{part.name}.") for name in names)]
     found = [part for part in inner if member in (None, part.name)]
     if not found:
         raise ArgumentValueError(
@@ -100,6 +106,11 @@ def _find_secret_parts(text: str, member: str | None) -> list[SecretPart] | None
     if len({part.text for part in found}) > 1:
         raise ambiguous_secret_error([part.name for part in found])
     return found
+
+
+def _is_within_login(part: SecretPart) -> bool:
+    """Whether a part is from a field that has ``user:password``. In any other field, the colon is the secret's own."""
+    return _LOGIN_PART.search(part.name) is not None
 
 
 def ambiguous_secret_error(names: Iterable[str]) -> ArgumentValueError:

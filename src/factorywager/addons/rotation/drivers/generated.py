@@ -14,7 +14,7 @@ from ..driver import Facts, Means
 from ..embedded_secret import MEMBER_OPTION, extract_secret, replace_secret
 
 OPTIONS: Final = {
-    "kind": "password, hex, base64 or uuid (default: password, or hex if the old value is hex and no option is set)",
+    "kind": "password, hex, base64 or uuid (default: password; with no option set, a hex or base64 key stays one)",
     "length": "number of characters for a password, or of random bytes for other kinds (default: 32)",
     "characters": "characters to use in a password (default: letters and digits)",
     **MEMBER_OPTION,
@@ -22,6 +22,8 @@ OPTIONS: Final = {
 
 _KINDS: Final = ("password", "hex", "base64", "uuid")
 _HEX: Final = frozenset(b"0123456789abcdef")
+# Padded base64 of at least 16 bytes, in either alphabet. The prefix is Laravel's.
+_BASE64_KEY: Final = re.compile(rb"(?P<prefix>base64:)?(?=.{24})(?:[\w+/-]{4})+[\w+/-]{2}(?P<padding>==|[\w+/-]=)")
 _PRIVATE_KEY: Final = re.compile(rb"-----BEGIN [A-Z0-9 ]*PRIVATE KEY")
 _MAX_LENGTH: Final = 4096  # characters or bytes
 
@@ -52,6 +54,19 @@ def _infer_hex_recipe(old: Secret) -> dict[str, Any] | None:
     with old.bytes as view:
         is_hex = 32 <= len(view) <= _MAX_LENGTH and len(view) % 2 == 0 and all(byte in _HEX for byte in view)
         return {"kind": "hex", "length": len(view) // 2} if is_hex else None
+
+
+def _draw_base64_key(old: Secret) -> bytes | None:
+    """A key of the same size for one in base64, which its readers decode; ``None`` for any other value."""
+    with old.bytes as view:
+        found = _BASE64_KEY.fullmatch(view)
+        if found is None:
+            return None
+        prefix = bytes(found["prefix"] or b"")
+        size = (len(view) - len(prefix)) // 4 * 3 - bytes(found["padding"]).count(b"=")
+    key = generate_random({"kind": "base64", "length": size})
+    # letters and digits are valid in both alphabets, and the old key may not show which one its reader needs
+    return prefix + re.sub(rb"[+/]", lambda _: generate_random({"kind": "password", "length": 1}), key)
 
 
 class Generated:
@@ -95,7 +110,9 @@ class Generated:
 
     def draw(self, old: Secret) -> Secret:
         """Generate a random value in the format of the old one."""
-        return Secret(generate_random(self._recipe if self._is_given else _infer_hex_recipe(old) or self._recipe))
+        if self._is_given:
+            return Secret(generate_random(self._recipe))
+        return Secret(_draw_base64_key(old) or generate_random(_infer_hex_recipe(old) or self._recipe))
 
     def install(self, new: Secret, old: Secret | None) -> Flow[None]:
         yield from ()
