@@ -1,12 +1,14 @@
 """Write declarations as TOML, and add them to a manifest without changing any other byte.
 
-TOML allows tables in any order, so a new declaration is inserted as text after the last existing one.  That needs no
-TOML-editing library.  Every edit is verified by parsing the result and comparing it with the expected values.
+TOML allows keys and tables in any order, so a new declaration is inserted as text.  That needs no TOML-editing library.
+It goes before the next name of the alphabet, so that git can merge two branches that each add one.
+Every edit is verified by parsing the result and comparing it with the expected values.
 """
 
 from __future__ import annotations
 
 import re
+from bisect import bisect
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
@@ -66,20 +68,70 @@ def add_declarations(
     for name in (*parent_tables, "secrets"):
         inner = inner.setdefault(name, {})
     inner.update({variable: dict(keys) for variable, keys in declarations.items()})
-    header = _format_head((*parent_tables, "secrets"))
-    lines = write_document(declarations)
-    table = re.search(
-        rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", normalized
-    )
-    candidates = [] if table is None else [f"{normalized[: table.end()]}{lines}{normalized[table.end() :]}"]
-    end = find_table_end(normalized, (*parent_tables, "secrets"))
-    if compact and table is None:
-        candidates.append(insert_lines(normalized, end, f"{header}\n{lines}", gap="\n\n"))
-    for edited in candidates:
-        with suppress(UneditableManifestError):
-            return verify_edit(edited, expected, text)
-    tables = "\n".join(format_declaration(variable, keys, parent_tables) for variable, keys in declarations.items())
-    return verify_edit(insert_lines(normalized, end, tables, gap="\n\n"), expected, text)
+    return _verify_any(_propose_additions(normalized, declarations, parent_tables, compact=compact), expected, text)
+
+
+def _propose_additions(
+    text: str, declarations: Mapping[str, Mapping[str, Any]], parent_tables: Sequence[str], *, compact: bool
+) -> Iterator[str]:
+    """Yield the text with the declarations added, in each form that may suit the file, the best first."""
+    path = (*parent_tables, "secrets")
+    header = _format_head(path)
+    starts = _find_declaration_starts(text, path)
+    table = re.search(rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?:(?:[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", text)
+    if table is not None:
+        lines = {variable: write_document({variable: keys}) for variable, keys in declarations.items()}
+        in_table = {variable: at for variable, at in starts.items() if table.start() < at < table.end()}
+        yield _insert_alphabetically(text, lines, in_table, table.end())
+        yield _insert_alphabetically(text, lines, {}, table.end())
+    elif compact:
+        yield insert_lines(text, find_table_end(text, path), f"{header}\n{write_document(declarations)}", gap="\n\n")
+    tables = {variable: format_declaration(variable, keys, parent_tables) for variable, keys in declarations.items()}
+    headed = {variable: at for variable, at in starts.items() if text.startswith("[", at)}
+    last_name = max(map(str.lower, headed), default="")
+    earlier = {variable: f"{each}\n" for variable, each in tables.items() if variable.lower() < last_name}
+    later = [each for variable, each in tables.items() if variable not in earlier]
+    edited = _insert_alphabetically(text, earlier, headed, len(text))
+    yield insert_lines(edited, find_table_end(edited, path), "\n".join(later), gap="\n\n") if later else edited
+
+
+def _find_declaration_starts(text: str, path: tuple[str, ...]) -> dict[str, int]:
+    """The start of the line on which each variable of a ``secrets`` table is first named."""
+    walk = TomlWalk(text)
+    for _ in walk.leaves():
+        pass
+    return {str(key[-1]): text.rfind("\n", 0, at) + 1 for key, at in walk.key_offsets.items() if key[:-1] == path}
+
+
+def _insert_alphabetically(text: str, additions: Mapping[str, str], starts: Mapping[str, int], end: int) -> str:
+    """Insert each variable's text above the declaration that follows it in the alphabet, or else at ``end``.
+
+    Args:
+        starts: the position of each existing declaration.  They need not be in order.
+    """
+    names = sorted(starts, key=str.lower)
+    by_position: dict[int, list[str]] = {}
+    for variable, addition in additions.items():
+        index = bisect(names, variable.lower(), key=str.lower)
+        at = _find_comment_start(text, starts[names[index]]) if index < len(names) else end
+        by_position.setdefault(at, []).append(addition)
+    parts = []
+    copied = 0
+    for at in sorted(by_position):
+        parts += [text[copied:at], *by_position[at]]
+        copied = at
+    return "".join(parts) + text[copied:]
+
+
+def _find_comment_start(text: str, line_start: int) -> int:
+    """The start of the comment directly above a line, unless that is the file's opening comment."""
+    at = line_start
+    while at:
+        previous = text.rfind("\n", 0, at - 1) + 1
+        if not text[previous:at].lstrip().startswith("#"):
+            return at
+        at = previous
+    return line_start
 
 
 def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = ()) -> str:
@@ -91,10 +143,7 @@ def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = 
     import tomllib
 
     normalized, path = text.replace("\r\n", "\n"), (*parent_tables, "secrets", variable)
-    walk = TomlWalk(normalized)
-    for _ in walk.leaves():
-        pass
-    begin = normalized.rfind("\n", 0, walk.key_offsets[path]) + 1
+    begin = _find_declaration_starts(normalized, path[:-1])[variable]
     lines = normalized[begin : find_table_end(normalized, path)].splitlines(keepends=True)
     while lines and lines[-1].strip()[:1] in ("", "#"):
         lines.pop()

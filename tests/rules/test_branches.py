@@ -1,0 +1,53 @@
+"""Two branches that each add a secret merge without a conflict, unless the names are neighbours. git is the judge."""
+
+from __future__ import annotations
+
+import subprocess
+import tomllib
+
+import pytest
+
+from factorywager.project.manifest.writing import add_declarations
+
+from .test_changes import NEW, OTHER, import_shop, start_app
+from .user import User
+
+MANIFESTS = {
+    "lines": '[secrets]\nSTRIPE_KEY = {}\n# Ours\nAPI_TOKEN = { tags = [\n  "a",\n] }\nMAIL_PASSWORD.type = "url"\n',
+    "tables": '# About\n[secrets.STRIPE_KEY]\n\n# Ours\n[secrets.API_TOKEN]\ntype = "url"\n\n[secrets.MAIL_PASSWORD]\n',
+    "both": "[secrets]\nSTRIPE_KEY = {}\nMAIL_PASSWORD = {}\n# Ours\nAPI_TOKEN = {}\n\n[secrets.BIG]\n\n[dotenv]\n",
+}
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("newline", ["\n", "\r\n"], ids=["lf", "crlf"])
+@pytest.mark.parametrize("form", MANIFESTS)
+@pytest.mark.parametrize("names", [("A_TOKEN", "B_TOKEN"), ("OPENAI_KEY", "ZULIP_KEY"), ("DB_URL", "REDIS_URL")])
+def test_git_merges_two_new_declarations(tmp_path, form, names, newline):
+    base = MANIFESTS[form].replace("\n", newline)
+    (tmp_path / "base").write_text(base, newline="")
+    for name in names:
+        (tmp_path / name).write_text(add_declarations(base, {name: {"required": False}}), newline="")
+    done = subprocess.run(
+        ["git", "merge-file", "-p", names[0], "base", names[1]], cwd=tmp_path, capture_output=True, check=False
+    )
+    assert done.returncode == 0
+    merged = done.stdout.decode()
+    added = {name: {"required": False} for name in names}
+    assert tomllib.loads(merged)["secrets"] == tomllib.loads(base)["secrets"] | added
+    assert "API_TOKEN" in merged.partition(f"# Ours{newline}")[2].splitlines()[0]
+    assert merged.splitlines()[0] == base.splitlines()[0]
+
+
+@pytest.mark.long
+def test_the_app_gets_the_secrets_of_both_branches(tmp_path):
+    ann = User(tmp_path / "ann")
+    import_shop(ann)
+    ann.shell("git branch start")
+    for name, value in (("A_TOKEN", NEW), ("B_TOKEN", OTHER)):
+        ann.shell(f"git checkout -qb with-{name} start")
+        ann.do(f"set {name}", value)
+        ann.shell("git commit -qam Add")
+    ann.shell("git merge -q --no-edit with-A_TOKEN")
+    values, warnings = start_app(ann)
+    assert (values["A_TOKEN"], values["B_TOKEN"], warnings) == (NEW, OTHER, "")
