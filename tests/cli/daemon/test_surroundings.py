@@ -118,3 +118,8 @@ def test_a_command_that_writes_is_left_to_the_plain_program(ready: Ready) -> Non
     login = b"protocol=https\nhost=a.example\nusername=b\npassword=made-up"
     assert ready.refused("helper", "git", "store", stdin=login).status == 0
     assert ready.served("helper", "git", "store", stdin=login).status == 0  # nothing is left to write
+
+
+def test_a_key_in_a_descriptor_is_left_to_the_client(ready: Ready) -> None:
+    ready.served("get", "token")
+    ready.refused("get", "token", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "/dev/fd/5"})

@@ -21,8 +21,10 @@ from ...flow import Flow
 from ...middleware.stack import CallNext, OperationContext
 from ...model.home import default_vault_directory, state_directory
 from ...model.operation import Operation
+from ...model.settings import PREFIX
 from ...stores.secret_service.connection import KeyringConnection
 from ...system.files.descriptor import WRITE_ACCESS_MASK
+from ...system.files.key_files import is_descriptor_path
 from ...system.launch import Program, list_candidate_paths
 from ...system.libc import disable_core_dumps
 from ..command_session import CommandSession
@@ -104,6 +106,8 @@ class _ClientOutput(Output):
         """Run the caller's command."""
         if os.path.exists(f"{default_vault_directory()}{os.sep}audit"):
             exit_worker()  # a record names the process that has read a value
+        if any(is_descriptor_path(value) for name, value in os.environ.items() if name.startswith(PREFIX)):
+            exit_worker()  # only the client has that descriptor
         sys.argv = caller.argv
         sys.stderr = _ClientStderr(self)
         sys.addaudithook(partial(_audit_hook, f"{state_directory()}{os.sep}hook"))

@@ -15,7 +15,8 @@ from ...model.paths import identify_path
 from ...system.files import lock
 from ...system.files.descriptor import FileErrors
 from ...system.files.exchange import FileDraft, read_if_exists
-from ...system.files.private import make_private_directory, read_private
+from ...system.files.key_files import read_key_file
+from ...system.files.private import make_private_directory
 from ...system.files.reading import FileKind, read_trusted_file
 from ...system.files.writing import append, write_atomically
 from ...system.repositories import find_worktree_root, list_search_path
@@ -152,18 +153,18 @@ def check_replace(path: str) -> None:
 
 
 def read_private_key(path: str) -> Secret:
-    """The contents of a private key's file.
+    """The contents of a private key's file or pipe.
 
     Raises:
         NotFoundError: there is none.
         AccessDeniedError: others may read it.
     """
     text = bytearray(_MAX_KEY_SIZE)
-    found = read_private(os.path.expanduser(path), memoryview(text), _FILE_ERRORS)
-    if found is None:
+    size = read_key_file(os.path.expanduser(path), memoryview(text), _FILE_ERRORS)
+    if size is None:
         raise NotFoundError(f"file not found: {path}", hint="check FACTORYWAGER_TEAM_IDENTITY_FILE", store=STORE)
     try:
-        return Secret(memoryview(text)[: found.st_size])
+        return Secret(memoryview(text)[:size])
     finally:
         text[:] = bytes(len(text))
 

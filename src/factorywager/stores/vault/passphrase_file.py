@@ -8,14 +8,14 @@ from ...errors import ArgumentValueError
 from ...model import Secret
 from ...model.paths import identify_path
 from ...system.files.descriptor import find_value_span
-from ...system.files.private import read_private
+from ...system.files.key_files import read_key_file
 from .translate import VAULT_FILE_ERRORS, translate
 
 _MAX_PASSPHRASE_SIZE = 4096  # bytes
 
 
 def read_passphrase_file(path: str) -> Secret:
-    """The passphrase in a private file.  One line end at the file's end is not part of it, nor is a byte-order mark.
+    """The passphrase in a private file or a pipe, without a byte-order mark and one final line end.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError: it is not there, others may use it, or it is not a file.
@@ -62,12 +62,12 @@ def reveal_unicode_variants(passphrase: Secret) -> list[bytes]:
 def _read(path: str) -> tuple[Secret, Secret | None]:
     text = bytearray(_MAX_PASSPHRASE_SIZE + 1)
     try:
-        found = read_private(identify_path(path), memoryview(text), VAULT_FILE_ERRORS)
-        if found is None:
+        size = read_key_file(path, memoryview(text), VAULT_FILE_ERRORS)
+        if size is None:
             raise translate(FileNotFoundError(errno.ENOENT, ""), path)
-        if found.st_size > _MAX_PASSPHRASE_SIZE:
+        if size > _MAX_PASSPHRASE_SIZE:
             raise ArgumentValueError(f"the passphrase in {path} is longer than {_MAX_PASSPHRASE_SIZE} bytes")
-        begin, end = find_value_span(text, found.st_size)
+        begin, end = find_value_span(text, size)
         view = memoryview(text)
         return Secret(view[begin:end]), Secret(view[:end]) if begin else None
     finally:
