@@ -122,7 +122,7 @@ def read_line(
             return ParsedValue(
                 written,
                 None,
-                f"{loader.title} may alter the special characters in its value; {_advise(written)}",
+                f"{loader.title} may alter the special characters in its value; {_advise(found.key, written, loaders)}",
                 parts,
             )
         values.setdefault(value, loader)
@@ -157,7 +157,11 @@ def list_dependents(readings: Mapping[str, ParsedValue], names: Collection[str])
     return found
 
 
-def _advise(written: str) -> str:
+def _advise(name: str, written: str, loaders: Sequence[DotenvLoader]) -> str:
+    """How to make a value importable.  Other quotes would change the meaning of a backslash, so they are no remedy."""
     if "$" in written:
         return "escape or quote the $ as that loader requires"
-    return "put the value in single quotes" if written[:1] != "'" else "write the value without backslashes"
+    text = written[1:-1] if written[:1] in ("'", '"') else written
+    if "\\" not in text and all(parse_written_value(loader, f"'{text}'") == text for loader in loaders):
+        return "put the value in single quotes"
+    return f"save the real value in a file, remove it from this line, then run `fw import` and `fw set {name} < FILE`"
