@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ...project.dotenv.defaults import list_setter_warnings
 from ...project.dotenv.hiding import find_hidden_values
+from ...project.dotenv.settings import describe_own_settings
 from .cautions import list_reader_warnings
 from .plaintext import list_plaintext_warnings
 from .readers import RepositorySurvey
@@ -23,7 +24,7 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
     Args:
         offline: whether to leave out those that depend on the store.
     """
-    warnings: list[str] = []
+    warnings = list(describe_own_settings(resolver.dotenv.settings, resolver.environment))
     survey = cache(RepositorySurvey)  # one walk serves all apps
     for each in chain([resolver], resolver.open_members()):
         try:

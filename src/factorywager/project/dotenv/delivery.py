@@ -179,8 +179,10 @@ class DotenvDelivery:
         request = self._request
         if not any(file.has_form("value") for layout in dotenv.layouts for file in layout.files):
             return {}
-        from .settings import expand_settings, is_left_to_loader, is_restricted
+        from .settings import describe_own_settings, expand_settings, is_left_to_loader, is_restricted
 
+        for text in describe_own_settings(dotenv.settings, request.environment):
+            request.advise(text)
         environment = request.environment if request.callers_first else kept
         settings = {
             name: layout

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -11,7 +11,7 @@ from ...model import Secret
 from ...model.dangerous_variables import is_dangerous
 from ...model.paths import format_path
 from ...model.reference import SCHEME
-from ...model.settings import PREFIX
+from ...model.settings import PREFIX, PROFILE, SERVICE, STORE
 from ..location import is_within
 from ..manifest.compiled import Declaration
 from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe
@@ -78,6 +78,14 @@ def is_left_to_loader(
 def is_restricted(name: str) -> bool:
     """Whether a variable decides what programs run, so that a file in a repository must not set it unasked."""
     return name.startswith(PREFIX) or is_dangerous(name)
+
+
+def describe_own_settings(settings: Mapping[str, DotenvLayout], environment: Mapping[str, str]) -> Iterator[str]:
+    """Name the lines that try to choose the profile or the store, which only the caller may do."""
+    for name in (PROFILE.variable, STORE.variable, SERVICE.variable):
+        file = settings[name].find_primary_file(name) if name in settings else None
+        if file is not None and name not in environment and file.lines[name].text.strip("'\""):
+            yield f"`fw` ignores {name} in {os.path.relpath(file.path)}; set it in your shell instead"
 
 
 def read_settings(
