@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..errors import CorruptError
-from .document import Document, drop_unsafe_slots, is_key_too_long, join_key_path
+from .document import Document, KeyPath, drop_unsafe_slots, is_key_too_long, join_key_path
 from .found import FoundValue
 from .nested import (
     UNLABELLED_FIELD,
@@ -60,7 +60,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
             place = document.make_slot(leaf.begin, leaf.end, make_assignment_writer(name, _write))
             field = fields.get(leaf.path, UNLABELLED_FIELD)
             line = document.line_number_at(leaf.begin)
-            found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, name or field.name))
+            label = name or field.name or _find_variable(leaf.path)
+            found_values.append(FoundValue(key, values[key], line, (place,), remarks, field.secret, label))
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
@@ -68,6 +69,11 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     """See `Format.read_values`."""
     document = Document(raw, file)
     return flatten_values(parse_document(document), document)
+
+
+def _find_variable(path: KeyPath) -> str | None:
+    """The variable that a key of the ``[env]`` table sets, as in the settings of mise and Cargo."""
+    return str(path[1]) if len(path) == 2 and path[0] == "env" and isinstance(path[1], str) else None
 
 
 def _text(written: str) -> str:

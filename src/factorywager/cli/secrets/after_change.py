@@ -37,8 +37,12 @@ def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> 
     Args:
         changes: see `ChangeLog.entries`.
     """
-    if session.command in _EXEMPT_COMMANDS:
-        return
+    if session.command not in _EXEMPT_COMMANDS:
+        check_entries(session, changes)
+
+
+def check_entries(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
+    """The same as `check_changes`, for an exempt command that has not checked these changes itself."""
     in_projects = {
         key: is_deleted for key, is_deleted in changes.items() if naming.find_project(session, key[1].service)
     }
@@ -125,7 +129,7 @@ def _has_named_secrets(session: Session) -> bool:
     if session.command.startswith("sync") or session.command in ("store sync", "vault restore"):
         return False
     options = session.options
-    return bool(getattr(options, "name", None) or getattr(options, "names", None))
+    return any(getattr(options, field, None) for field in ("name", "names", "files"))
 
 
 def _warn_of_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:

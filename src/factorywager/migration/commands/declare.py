@@ -65,7 +65,7 @@ def plan_manifest(
             return ManifestPlan()
         from .init import describe_written_manifest, draft_manifest
 
-        entries = {each.found.key: Ref(destination.base_service, each.name) for each in chosen}
+        entries = _map_entries(chosen, destination.base_service)
         sources = list_sources(chosen)
         draft = draft_manifest(
             session, options, destination.folder, service=destination.base_service, sources=sources, entries=entries
@@ -78,7 +78,7 @@ def plan_manifest(
             describe_written_manifest(draft, options),
             others,
         )
-    entries = {each.found.key: Ref(service, each.name) for each in chosen}
+    entries = _map_entries(chosen, service)
     if service not in project.manifest.services:
         if not options.declare:
             return ManifestPlan()
@@ -98,12 +98,22 @@ def plan_manifest(
     return ManifestPlan(declared | missing.keys(), [file.plan_declarations(missing)], note)
 
 
+def _map_entries(chosen: Sequence[ChosenValue], service: str) -> dict[str, Ref]:
+    """The entry of each variable.  Of several values that a file gives to one variable, the first is taken."""
+    entries: dict[str, Ref] = {}
+    for value in chosen:
+        entries.setdefault(value.found.label or value.found.key, Ref(service, value.name))
+    return entries
+
+
 def _list_other_files(
     draft: InitialManifest, destination: MigrationDestination, sources: Sequence[ValueFile]
 ) -> list[str]:
     """The files of the project that have secrets, without those that were read."""
     paths = {each.path for each in sources}
-    return [file for file in draft.files if identify_path(os.path.join(destination.folder, file)) not in paths]
+    pipes = {each.given_path for each in sources if each.path is None}
+    files = [file for file in draft.files if file not in pipes]
+    return [file for file in files if os.path.realpath(os.path.join(destination.folder, file)) not in paths]
 
 
 def write_initial_manifest(

@@ -14,7 +14,8 @@ For an MCP configuration file, such as `.mcp.json` or `~/.codex/config.toml`, it
 that server's command in `fw run`.
 
 `--undo` undoes the latest import, and `--undo --all` puts every secret back. For other file formats, such as JSON,
-`import` is the same as `fw secret migrate --replace --declare`.
+`import` is the same as `fw secret migrate --replace --declare`. With `-`, it stores and declares the secrets that
+another tool prints, as in `COMMAND | fw import -`.
 """
 
 # ruff: noqa: N999 - the registry imports it by the command's name
@@ -37,6 +38,7 @@ from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
 from ...project.manifest.compiled import DEFAULT_PROFILE
+from ...system.files.reading import STDIN
 from ..importing.batch import ImportBatch, plan_batch, run_batch
 from ..importing.choosing import ImportSelection
 from ..importing.gathering import ImportInput, gather_input
@@ -82,13 +84,7 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
 
         return import_mcp(session, options, may_ask=_may_ask(session, options))
     if not all(_is_importable(session, file, deadline) for file in options.files):
-        if options.resolve_op:
-            raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
-        migrate_arguments = {name: getattr(options, name) for name in options._given if name != "yes"}
-        if options.yes and not (options.only or options.all):
-            migrate_arguments["secrets"] = True
-        session.options = migrate.Options(**migrate_arguments, replace=True, declare=True)
-        return cast("Result[Any]", migrate.run(session, session.options))
+        return _import_other_formats(session, options)
     named = [session.run(value_files.read_value_file(file, "dotenv", deadline)) for file in options.files]
     migrations = Migrator(session.operations, session.open_store, int(time.time()))
     try:
@@ -97,6 +93,23 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
         return _import(session, options, named, migrations)
     finally:
         migrations.close()
+
+
+def _import_other_formats(session: Session, options: Options) -> Result[Any]:
+    """Import from a pipe, or from files that no dotenv loader reads."""
+    from ...cli.secrets.after_change import check_entries
+
+    if options.resolve_op:
+        raise ArgumentValueError("--resolve-op can be used only with dotenv files", hint="remove --resolve-op")
+    arguments = {name: getattr(options, name) for name in options._given if name != "yes"}
+    if options.yes and not (options.only or options.all):
+        arguments["secrets"] = True
+    has_files = any(file != STDIN and os.path.isfile(file) for file in options.files)  # a pipe cannot be rewritten
+    session.options = migrate.Options(**arguments, replace=has_files, declare=True)
+    result = migrate.run(session, session.options)
+    if result.failure is None:
+        check_entries(session, session.changes.entries)
+    return result
 
 
 def _may_ask(session: Session, options: Options) -> bool:
@@ -109,7 +122,7 @@ def _mention_mcp_configs(session: Session) -> None:
 
 
 def _is_importable(session: Session, file: str, deadline: Deadline) -> bool:
-    if not os.path.isfile(file):
+    if file == STDIN or not os.path.isfile(file):
         return False
     raw = session.run(value_files.read_raw(file, deadline))
     return sops.detect_type(raw) is not None or detect_format(raw, file).name == "dotenv"

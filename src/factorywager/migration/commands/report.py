@@ -183,7 +183,7 @@ class MigrateReport:
                 )
             for source in self._sources:
                 encrypted = source.is_encrypted or (source.format is not None and source.format.name == "keepass")
-                if source.given_path is not None and source.path not in self.progress.changed and not encrypted:
+                if source.path is not None and source.path not in self.progress.changed and not encrypted:
                     deletion = "Delete those lines once your tools read from the store."
                     advice = (
                         deletion

@@ -1,0 +1,97 @@
+"""Secrets and keys that come from a pipe, or from a file that is no dotenv file, reach the app."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from .situations import write_project
+from .test_changes import NEW, OLD, OTHER, each_loader, import_shop, share_with_bob, start_app
+from .user import User
+
+pytestmark = pytest.mark.long
+
+PEM = "-----BEGIN PRIVATE KEY-----\nTWFkZSB1cCBmb3IgYSB0ZXN0LCBhbmQgbm90IGEga2V5\n-----END PRIVATE KEY-----"
+
+
+@pytest.fixture
+def ann(tmp_path):
+    return User(tmp_path / "ann")
+
+
+def test_a_pipe_sets_up_a_project_of_its_own(ann):
+    for name, value in (("shop", NEW), ("blog", OTHER)):
+        write_project(ann, ann.home / name, {"README": ""})
+        done = ann.fw("import -", f"API_TOKEN={value}\n")
+        assert done.status == 0, done.err
+        assert "standard input" not in done.err
+    assert ann.do("run -- printenv API_TOKEN") == f"{OTHER}\n"
+    ann.directory = ann.home / "shop"
+    assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
+
+
+@each_loader
+def test_a_pipe_adds_to_an_imported_project(ann, loader):
+    import_shop(ann, loader)
+    ann.shell(f"""fw import <(echo '{{"MAIL_PASSWORD": "{NEW}", "NEW_TOKEN": "{OTHER}"}}')""")
+    values, warnings = start_app(ann)
+    assert (values["API_TOKEN"], values["MAIL_PASSWORD"], values["NEW_TOKEN"], warnings) == (OLD, NEW, OTHER, "")
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("mise.local.toml", f'[env]\nAPI_TOKEN = "{NEW}"\n'),
+        ("compose.yaml", f"services:\n  app:\n    environment:\n      - API_TOKEN={NEW}\n"),
+    ],
+    ids=["mise", "compose"],
+)
+def test_a_variable_in_a_config_file_is_declared(ann, file, text):
+    write_project(ann, ann.home / "shop", {file: text})
+    ann.do(["import", file])
+    assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
+
+
+def test_the_advice_for_an_escaped_key_keeps_its_line_breaks(ann):
+    line = 'PRIVATE_KEY="{}"\n'.format(PEM.replace("\n", "\\n"))
+    write_project(ann, ann.home / "shop", {".gitignore": ".env\n", "Gemfile": 'gem "dotenv"\n', ".env": line})
+    done = ann.fw("import")
+    assert done.status == 20
+    assert "quotes" not in done.err
+    (ann.home / "key.pem").write_text(PEM)
+    (ann.directory / ".env").write_text("PRIVATE_KEY=\n")
+    for command in re.findall(r"`(fw [^`]+)`", done.err):
+        ann.shell(command.replace("FILE", "~/key.pem"))
+    assert ann.do("run -- printenv PRIVATE_KEY") == f"{PEM}\n"
+
+
+def test_a_profile_in_a_dotenv_file_is_named_as_ignored(ann):
+    file = import_shop(ann, staging=f"API_TOKEN={NEW}\n")
+    file.write_text(f"{file.read_text()}FACTORYWAGER_PROFILE=staging\n")
+    values, warnings = start_app(ann)
+    assert values["API_TOKEN"] == OLD
+    assert "ignores FACTORYWAGER_PROFILE in .env" in warnings
+    assert "ignores FACTORYWAGER_PROFILE in .env" in ann.fw("check").err
+    assert "ignores" not in ann.fw("run -- true", FACTORYWAGER_PROFILE="staging").err
+
+
+def test_a_team_key_comes_from_a_pipe_or_a_link(ann):
+    import_shop(ann)
+    job = share_with_bob(ann)
+    ann.shell("ssh-keygen -qt ed25519 -N '' -f ~/ci; fw team add ci ~/ci.pub; git commit -qam Add")
+    job.shell(f"git pull -q; fw allow; cp .env.example .env; ln -s {ann.home}/ci ~/link")
+    for path in (f"<(cat {ann.home}/ci)", "~/link"):
+        assert job.shell(f"FACTORYWAGER_TEAM_IDENTITY_FILE={path} fw get API_TOKEN").strip() == OLD
+        job.shell(f"FACTORYWAGER_TEAM_IDENTITY_FILE={path} fw team list")
+    done = job.start("bash", "-c", "FACTORYWAGER_TEAM_IDENTITY_FILE=<(true) fw team list")
+    assert done.status == 2
+    assert "empty pipe" in done.err
+
+
+def test_a_vaults_passphrase_comes_from_a_pipe(ann):
+    fw = "FACTORYWAGER_VAULT_PASSPHRASE_FILE=<(echo correct horse {} staple) fw"
+    ann.shell(f"{fw.format('battery')} store init --mode passphrase; fw store lock")
+    ann.shell(f"echo {NEW} | {fw.format('battery')} set token; fw store lock")
+    assert ann.start("bash", "-c", f"{fw.format('wrong')} get token").status != 0
+    assert ann.shell(f"{fw.format('battery')} get token").strip() == NEW
