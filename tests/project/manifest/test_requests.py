@@ -106,7 +106,7 @@ _NEW = "POST b.test/x"
             f'[secrets.A]\nabout = """\nx\n"""\nrequests = ["{_NEW}"]\ntags = [\n"t",\n]\n[secrets.A.as]\nfile = "f"\n',
         ),
         ("[secrets]\nA = { required = false }\n", f'[secrets]\nA = {{ required = false, requests = ["{_NEW}"] }}\n'),
-        ("[secrets.B]\n", f'[secrets.B]\n\n[secrets.A]\nrequests = ["{_NEW}"]\n'),
+        ("[secrets.B]\n", f'[secrets.A]\nrequests = ["{_NEW}"]\n\n[secrets.B]\n'),
         ('[secrets.A]\r\nabout = "x"\r\n', f'[secrets.A]\r\nabout = "x"\r\nrequests = ["{_NEW}"]\r\n'),
     ],
 )

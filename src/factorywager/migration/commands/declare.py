@@ -113,7 +113,7 @@ def _list_other_files(
     paths = {each.path for each in sources}
     pipes = {each.given_path for each in sources if each.path is None}
     files = [file for file in draft.files if file not in pipes]
-    return [file for file in files if os.path.realpath(os.path.join(destination.folder, file)) not in paths]
+    return [file for file in files if identify_path(os.path.join(destination.folder, file)) not in paths]
 
 
 def write_initial_manifest(

@@ -85,7 +85,7 @@ def describe_own_settings(settings: Mapping[str, DotenvLayout], environment: Map
     for name in (PROFILE.variable, STORE.variable, SERVICE.variable):
         file = settings[name].find_primary_file(name) if name in settings else None
         if file is not None and name not in environment and file.lines[name].text.strip("'\""):
-            yield f"`fw` ignores {name} in {os.path.relpath(file.path)}; set it in your shell instead"
+            yield f"`fw` ignores {name} in {format_path(file.path)}; set it in your shell instead"
 
 
 def read_settings(

@@ -6,7 +6,6 @@ import errno
 
 from ...errors import ArgumentValueError
 from ...model import Secret
-from ...model.paths import identify_path
 from ...system.files.descriptor import find_value_span
 from ...system.files.key_files import read_key_file
 from .translate import VAULT_FILE_ERRORS, translate

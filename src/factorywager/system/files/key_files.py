@@ -9,6 +9,7 @@ from typing import Final
 from ...errors import ArgumentValueError
 from ...flow.request import Deadline
 from ...model import Secret
+from ...model.paths import identify_path
 from .descriptor import FileErrors
 from .private import read_private
 
@@ -36,7 +37,7 @@ def read_key_file(path: str, into: memoryview, errors: FileErrors) -> int | None
     """
     pipe = _identify_pipe(path)
     if pipe is None:
-        status = read_private(os.path.realpath(path), into, errors)
+        status = read_private(identify_path(path), into, errors)
         return None if status is None else status.st_size
     if pipe not in _pipe_contents:
         _pipe_contents[pipe] = _read_pipe(path, len(into), errors)
