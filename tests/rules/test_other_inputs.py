@@ -84,6 +84,7 @@ def test_a_team_key_comes_from_a_pipe_or_a_link(ann):
     for path in (f"<(cat {ann.home}/ci)", "~/link"):
         assert job.shell(f"FACTORYWAGER_TEAM_IDENTITY_FILE={path} fw get API_TOKEN").strip() == OLD
         job.shell(f"FACTORYWAGER_TEAM_IDENTITY_FILE={path} fw team list")
+        assert "pipe" not in job.start("bash", "-c", f"FACTORYWAGER_TEAM_IDENTITY_FILE={path} fw status").err
     done = job.start("bash", "-c", "FACTORYWAGER_TEAM_IDENTITY_FILE=<(true) fw team list")
     assert done.status == 2
     assert "empty pipe" in done.err
@@ -93,5 +94,7 @@ def test_a_vaults_passphrase_comes_from_a_pipe(ann):
     fw = "FACTORYWAGER_VAULT_PASSPHRASE_FILE=<(echo correct horse {} staple) fw"
     ann.shell(f"{fw.format('battery')} store init --mode passphrase; fw store lock")
     ann.shell(f"echo {NEW} | {fw.format('battery')} set token; fw store lock")
-    assert ann.start("bash", "-c", f"{fw.format('wrong')} get token").status != 0
+    wrong = ann.start("bash", "-c", f"{fw.format('wrong')} get token")  # which reads it again, for a byte order mark
+    assert "passphrase" in wrong.err
+    assert "pipe" not in wrong.err
     assert ann.shell(f"{fw.format('battery')} get token").strip() == NEW
