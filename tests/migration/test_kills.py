@@ -180,7 +180,8 @@ def test_an_import_killed_at_many_lines(command: CommandLine) -> None:
         env.write_text(_PROJECT)
         status = status_of(fork(lambda: _import(command, number)))  # noqa: B023
         assert _started(command, env)
-        command(*next(ways))
+        way = next(ways)
+        assert command(*way).status == 0 or way != ["import"]
         assert _started(command, env)
         if env.read_text() != _PROJECT:
             done = command("import", "--undo")
@@ -238,7 +239,9 @@ def test_a_monorepo_killed_at_many_lines_is_undone_completely(command: CommandLi
         here = CommandLine(root.rename(root.with_name("moved")) if killed == "undo" else root)
         status = status_of(fork(lambda: _import(here, number, *["--undo"] * (killed == "undo"))))  # noqa: B023
         way = next(ways)
-        if killed != "undo" and here(*way).status == 0 and way == ["import"]:
+        again = None if killed == "undo" else here(*way)
+        if again is not None and way == ["import"]:
+            assert again.status == 0, (number, again.err)
             web = CommandLine(here.directory / "apps/web")
             assert web("get", "API_TOKEN").out.strip() == b"made-up-%s-1" % (b"web" if killed == "import" else b"local")
         done = here("import", "--undo", "--all")

@@ -17,8 +17,7 @@ _FAILURES: Final = FileErrors(
         **CREDENTIALS_FILE.errors.hints,
         AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
         "group; the file was not changed",
-        ConflictError: "run `fw secret migrate --undo`, which leaves this file unchanged, then check the file and try "
-        "again",
+        ConflictError: "check the file, then run the same command again",
         StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )

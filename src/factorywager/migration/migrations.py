@@ -474,15 +474,20 @@ def _absorb_superseded(
     return plan._replace(steps=steps, manifest_changes=files)
 
 
+def is_replaceable(journal: Journal[FileRecord]) -> bool:
+    """Whether an interrupted migration has changed so little that a new one can simply take its place."""
+    # a new import would take an overwritten entry for the value of a line that refers to it
+    overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
+    return journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites
+
+
 def reject_interrupted(journal: Journal[FileRecord]) -> None:
     """Reject files that an interrupted migration has begun to change.
 
     Raises:
         ConflictError: it has.
     """
-    # a new import would take an overwritten entry for the value of a line that refers to it
-    overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
-    if journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites:
+    if is_replaceable(journal):
         return
     drafts = list_remaining_drafts(journal)
     note = f" ({', '.join(drafts)} may contain plaintext secrets)" if drafts else ""

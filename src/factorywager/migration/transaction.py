@@ -336,9 +336,10 @@ def commit_migration(
             begun += 1
             try:
                 yield context.make_work_request(partial(draft.swap, rewrite.source.raw))
-            except ConflictError:
-                with suppress(StoreError):  # it is as the other program left it
-                    yield from writer.update_item(journal, number, journal.items[number]._replace(begun=False))
+            except StoreError as error:
+                with suppress(StoreError):
+                    if isinstance(error, ConflictError) or (yield from _is_untouched(context, rewrite, draft)):
+                        yield from writer.update_item(journal, number, journal.items[number]._replace(begun=False))
                 raise
             context.job_progress.changed.add(rewrite.path)
             context.progress(Progress(MigrationPhase.CHANGING, begun, len(file_drafts)))
@@ -349,6 +350,16 @@ def commit_migration(
     journal = yield from writer.set_stage(journal, Stage.DONE)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
     return journal
+
+
+def _is_untouched(context: MigrationContext, rewrite: FileRewrite, draft: FileDraft) -> Flow[bool]:
+    """Whether a failed swap has left the file as it was, as it does on Windows while another program has it open."""
+
+    def compare() -> bool:  # a swap that timed out may still use its draft
+        return not os.path.lexists(draft.draft_path) and drafts.read(rewrite.path) == rewrite.source.raw
+
+    is_untouched: bool = yield Work(compare, context.operations.terms().deadline)
+    return is_untouched
 
 
 def _group_writes(operations: Operations, steps: Sequence[MigrationStep]) -> Flow[Sequence[Sequence[MigrationStep]]]:

@@ -12,6 +12,8 @@ import sys
 from functools import lru_cache
 from typing import Final
 
+from .settings import is_wsl
+
 _VERBATIM_PREFIX: Final = "\\\\?\\"
 _MAX_PATH: Final = 260  # characters; Windows may need the prefix for a longer path
 
@@ -25,7 +27,7 @@ def identify_path(path: str | os.PathLike[str]) -> str:
     real = os.path.realpath(path)
     if sys.platform == "win32":
         return _remove_verbatim_prefix(real)
-    if sys.platform == "darwin" or "WSL_DISTRO_NAME" in os.environ:
+    if sys.platform == "darwin" or is_wsl():
         return match_disk_case(real, known=get_current_directory())
     return real
 

@@ -24,6 +24,7 @@ from __future__ import annotations
 
 import os
 import time
+from contextlib import closing
 from typing import TYPE_CHECKING, Any, cast
 
 from ...cli.options import DryRunOptions, flag, remaining, repeated
@@ -34,6 +35,7 @@ from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...formats import sops
 from ...formats.recognition import detect_format
+from ...model.paths import identify_path
 from ...model.shell import join_arguments
 from ...model.suggestions import suggest_name
 from ...project import value_files
@@ -51,6 +53,7 @@ from ..mcp.tokens import list_files_with_tokens
 from ..migrations import Migrator
 from . import migrate
 from .import_prompts import ask_to_move, ask_to_replace, ask_to_resolve
+from .import_recovery import recover_interrupted
 from .import_report import ImportReport
 
 if TYPE_CHECKING:
@@ -78,6 +81,7 @@ def run(session: Session, options: Options) -> Result[Migrated | Reverted | Forg
         from .undo_import import undo_import
 
         return cast("Result[Any]", undo_import(session, options))
+    _recover(session, options, {identify_path(file) for file in options.files if os.path.isfile(file)})
     deadline = Deadline(options.timeout)
     if any(map(is_mcp_file, options.files)):
         from .import_mcp import import_mcp
@@ -112,6 +116,10 @@ def _import_other_formats(session: Session, options: Options) -> Result[Any]:
     return result
 
 
+def _recover(session: Session, options: Options, paths: set[str]) -> bool:
+    return recover_interrupted(session, paths, may_finish=not (options.only or options.without))
+
+
 def _may_ask(session: Session, options: Options) -> bool:
     return session.can_prompt_at_terminal and not (options.dry_run or options.json or options.yes)
 
@@ -140,9 +148,13 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
         for text in session.run(describe_other_secret_files(os.curdir)):
             session.output.warning(text)
         raise
+    paths = {file.source.path or "" for file in gathered.files}
+    if not named and any(journal.is_unfinished for journal in journals) and _recover(session, options, paths):
+        with closing(Migrator(session.operations, session.open_store, int(time.time()))) as reopened:
+            return _import(session, options, named, reopened)
     if all(file.source.is_encrypted for file in gathered.files):
         return _import_encrypted(session, options, [file.source for file in gathered.files], migrations, services)
-    migrate.check_interrupted(session, {file.source.path or "" for file in gathered.files}, journals)
+    migrate.check_interrupted(session, paths, journals)
     _check_names(session, options, [file.source for file in gathered.files])
     may_ask = _may_ask(session, options)
     context = _make_context(session, options, gathered)
