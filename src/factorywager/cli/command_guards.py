@@ -9,7 +9,7 @@ from ..errors import AccessDeniedError
 _WRITING_COMMANDS: Final = frozenset(
     {
         *("set", "edit", "rename", "delete", "restore", "purge", "protect", "adopt", "rotate", "revoke"),
-        *("import", "migrate", "setup", "store-token", "store-db", "generate-jwt"),
+        *("import", "migrate", "store-token", "store-db", "generate-jwt"),
         *("sync apply", "sync watch", "sync undo", "team push", "team pull", "push"),
     }
 )

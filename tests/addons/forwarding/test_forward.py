@@ -167,6 +167,25 @@ def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve:
     assert machines.list_leaks() == []
 
 
+def test_setup_prepares_a_fresh_clone(machines: Machines, serve: Serve) -> None:
+    here = machines.here.directory
+    (here / "factorywager.toml").unlink()
+    (here / ".env").write_text(f"STRIPE_KEY={TOKEN}\nPORT=80\n")
+    assert machines.here("import").status == 0
+    shutil.copy(here / "factorywager.toml", machines.checkout)
+    (machines.checkout / ".env.example").write_text("STRIPE_KEY=changeme\nPORT=80\n")
+    there = serve()
+    done = there("setup")
+    assert done.status == 0, done.err
+    assert there("run", "printenv", "STRIPE_KEY", "PORT").out.decode().split() == [TOKEN, "80"]
+    with (machines.checkout / "factorywager.toml").open("a") as manifest:
+        manifest.write("\n[secrets.MAIL_TOKEN]\n")
+    assert "on the machine that forwards them" in there("setup").err
+    assert "MAIL_TOKEN" not in (machines.checkout / ".env").read_text()  # an empty line would hide the value later
+    assert there("setup", "MAIL_TOKEN", stdin=LOGIN.encode()).status != 0
+    assert machines.list_leaks() == []
+
+
 def import_mode_files(machines: Machines) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()

@@ -27,6 +27,7 @@ from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
 from ...model.paths import format_path
+from ...model.settings import FORWARDED_STORE
 from ...operations import checked
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
@@ -131,7 +132,7 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
             add_blank_lines(
                 session,
                 resolver,
-                [each.name for each in still_missing if resolver.find_writable_store(each.declaration)],
+                [each.name for each in still_missing if _can_store(resolver, each.declaration)],
             )
     finally:
         if may_edit:
@@ -146,6 +147,12 @@ def _set_up(session: Session, options: Options, resolver: Resolver, only: Sequen
             [each for each in outcomes.values() if each.state in ("resolved", "protected") and each.name not in asked]
         )
     return setup
+
+
+def _can_store(resolver: Resolver, declaration: Declaration) -> bool:
+    """Whether this machine can store the variable's value."""
+    destination = resolver.find_writable_store(declaration)
+    return destination is not None and destination.operations.name != FORWARDED_STORE
 
 
 class _Setup:
@@ -175,7 +182,7 @@ class _Setup:
             statuses.add(ValueStatus.MISSING_OPTIONAL)
         for outcome in outcomes:
             declaration = outcome.declaration
-            if outcome.status is ValueStatus.WOULD_ASK and self._resolver.find_writable_store(declaration) is not None:
+            if outcome.status is ValueStatus.WOULD_ASK and _can_store(self._resolver, declaration):
                 yield outcome  # once it is stored, runs do not prompt
             elif outcome.status in statuses and declaration.compose is None:
                 yield outcome
@@ -223,6 +230,10 @@ class _Setup:
                 f"  This variable is not read from a store. Set it in "
                 f"{' or '.join(map(describe_place, self._resolver.describe_sources(declaration)))}."
             )
+            self.skipped.append(outcome.name)
+            return
+        if not _can_store(self._resolver, declaration):
+            note("  Forwarded secrets are read-only. Set it on the machine that forwards them, then forward again.")
             self.skipped.append(outcome.name)
             return
         if outcome.status is ValueStatus.WOULD_GENERATE:
