@@ -35,6 +35,9 @@ _SECRET_PAIRS: Final = _words(
     "pass.phrase seed.phrase seed.words recovery.phrase recovery.words mnemonic.phrase mnemonic.words backup.phrase "
     "wallet.phrase"
 )
+# Anywhere in a name, these mark a value with the form of a wallet's seed phrase (BIP 39): 12 to 25 short words.
+_SEED_PHRASE_WORDS: Final = _words("mnemonic mnemonics seed seedphrase seedwords phrase wallet recovery bip")
+_SEED_PHRASE: Final = LazyPattern(r"[a-z]{3,8}(?: [a-z]{3,8}){11,24}")
 _QUALIFIERS: Final = _words(
     "prod production prd dev develop development devel stage staging stg test testing tests local live sandbox qa uat "
     "preprod preview demo ci main default global shared old new current next previous prev primary secondary backup "
@@ -118,6 +121,8 @@ def classify_name(key: str, text: str) -> bool | None:
     if key.lower() in _HARMLESS_NAMES or _SECRET_REFERENCE_KEY.search(key[-512:]):
         return False
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
+    if not _SEED_PHRASE_WORDS.isdisjoint(words) and _SEED_PHRASE.fullmatch(text):
+        return True
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
     following: list[str] = []  # the words after the current one, all inconclusive
     for at in range(len(words) - 1, -1, -1):

@@ -208,7 +208,14 @@ def test_the_comment_can_be_removed_exactly(text: str) -> None:
     assert (HEADER[0].encode() in explained, remove_header(explained)) == (True, text.encode())
 
 
-@pytest.mark.parametrize("name", ["SEED_PHRASE", "WALLET_RECOVERY_PHRASE", "MNEMONIC_WORDS", "KEY_PASS_PHRASE"])
+def test_a_file_of_dotenv_vault_is_named(command):
+    (command.directory / ".env.vault").write_text('DOTENV_VAULT_DEVELOPMENT="madeUpQ7x9Lm2Zp4Rt8Vw1Yb"\n')
+    assert ".env.vault is encrypted by dotenv-vault" in command("import").err
+
+
+@pytest.mark.parametrize(
+    "name", ["SEED_PHRASE", "WALLET_RECOVERY_PHRASE", "MNEMONIC_WORDS", "KEY_PASS_PHRASE", "MNEMONIC_SEPOLIA", "PHRASE"]
+)
 def test_a_phrase_of_words_is_moved(command, name):
     phrase = "gravity lemon harbor twelve velvet orbit candle spice ladder motion fossil ribbon"
     import_files(command, {".env": f'{name}="{phrase}"\nCATCH_PHRASE="hello there"\n'})

@@ -128,6 +128,8 @@ def describe_other_secret_files(folder: str) -> Flow[list[str]]:
         source = yield from _read_source(os.path.join(folder, name), format_name)
         if source is not None and (names := [each.key for each in source.values if find_secret_reason(source, each)]):
             warnings.append(f"{source.given_path} has {join_names(names)} in plaintext; {advice}")
+    if os.path.isfile(os.path.join(folder, ".env.vault")):
+        warnings.append(".env.vault is encrypted by dotenv-vault; run `npx dotenv-vault pull` to get a .env to import")
     return warnings
 
 
