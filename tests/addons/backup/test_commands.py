@@ -340,6 +340,23 @@ def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> Non
     assert (refused.status, "pass one of the backup files in it" in refused.err) == (2, True)
 
 
+@pytest.mark.long
+def test_the_newest_backup_of_a_folder_is_restored(command: CommandLine, key: str) -> None:
+    for value in (b"one", b"two"):
+        assert command("set", "token", stdin=value).status == 0
+        assert command("store", "backup", "backups/", "--to", key).status == 0
+    older, newer = sorted((command.directory / "backups").iterdir())
+    older.touch()
+    newer.with_name(f"{newer.name}.0123456789abcdef").write_text("unfinished")
+    new_laptop = {"FACTORYWAGER_HOME": str(command.directory / "new")}
+    done = command("store", "restore", "backups", "--key", "key", env=new_laptop)
+    assert (done.status, newer.name in done.err) == (0, True), done.err
+    assert command("get", "token", env=new_laptop).out == b"two\n"
+    assert command("store", "backup", "backups/", "--to", key, env=new_laptop).status == 0
+    done = command("store", "restore", "backups", "--key", "key")
+    assert (done.status, newer.name in done.err, older.name in done.err) == (2, True, False)
+
+
 @pytest.mark.external
 def test_a_timer_makes_backups_without_a_person(command: CommandLine, key: str) -> None:
     folder = command.directory / 'it\'s "50 %" $HOME'

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -55,6 +56,16 @@ def _ensure_file(name: str, content: bytes) -> str:
 
 
 _UNSAFE_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9]+")
+_DATED_NAME: Final = re.compile(r"(?P<origin>.+)-(?P<date>\d{4}-\d\d-\d\d-\d{6}-\d{3})\.age")
+
+
+def find_newest_of_each(names: Iterable[str]) -> list[str]:
+    """Of the names that `new_name` made on any computer, the latest of each computer and store; the newest first."""
+    dated = sorted(filter(None, map(_DATED_NAME.fullmatch, names)), key=lambda found: found["date"], reverse=True)
+    newest: dict[str, str] = {}
+    for found in dated:
+        newest.setdefault(found["origin"], found[0])
+    return list(newest.values())
 
 
 def new_name(store: str) -> str:

@@ -2,7 +2,7 @@
 
 Missing secrets are added. If a secret exists in both, the newer value wins and the other is kept as a previous version.
 If the dates do not show which is newer, the current value is kept and the exit status is 22. The backup can come from
-another store, computer or user.
+another store, computer or user. If FILE is a directory, the newest backup in it is restored.
 
 `fw vault restore NAME VERSION` is a deprecated alias for `fw secret restore NAME VERSION --store vault`.
 """
@@ -24,7 +24,10 @@ from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
 from ....errors import ArgumentValueError
 from ....model.plurals import format_count
+from ....model.shell import join_arguments
+from ....system.files.descriptor import FileErrors
 from ..file import open_backup
+from ..local_backups import find_newest_of_each
 from ..merging import RestoreOutcome
 from ..restorer import BackupRestorer
 from .keys import load_identities
@@ -56,7 +59,7 @@ def _parse_version(text: str) -> int:
 
 
 class Options(DryRunOptions):
-    name: str = argument("FILE", "the backup file")
+    name: str = argument("FILE", "the backup file, or a directory of backups")
     version: int | None = optional(
         "VERSION", "deprecated: version to restore, if FILE is the name of a secret", read=_parse_version
     )
@@ -77,10 +80,9 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
             f"file not found: {options.name}",
             hint="to restore a previous version of a secret, run `fw secret restore NAME`",
         )
-    if os.path.isdir(options.name):
-        raise ArgumentValueError(f"{options.name} is a directory", hint="pass one of the backup files in it")
+    path = _choose_backup(session, options.name) if os.path.isdir(options.name) else options.name
     restorer = BackupRestorer(session.operations)
-    with open_backup(options.name, partial(load_identities, session, options.name, options.key)) as backup:
+    with open_backup(path, partial(load_identities, session, path, options.key)) as backup:
         restorer.restore(backup)
         created_at = backup.head.made
     counts = Counter(restorer.outcomes.values())
@@ -94,7 +96,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     ]
     document: BackupRestored = {
         "store": session.store,
-        "file": options.name,
+        "file": path,
         "made": format_iso(created_at),
         "entries": entries,
         "runs": {name: number for name, number in restorer.runs.items() if number},
@@ -117,6 +119,30 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
         status=EXIT_NEEDS_ATTENTION if counts[RestoreOutcome.CONFLICT] else 0,
         failure=next(iter(restorer.failed), None),
     )
+
+
+def _choose_backup(session: Session, folder: str) -> str:
+    """The path of a folder's newest backup, by the date in its name: copying changes a file's own dates.
+
+    Raises:
+        ArgumentValueError: no name has a date, or the backups are of several computers or stores.
+    """
+    try:
+        names = find_newest_of_each(os.listdir(folder))
+    except OSError as error:
+        raise FileErrors().translate(error, folder, "read") from None
+    paths = [os.path.join(folder, name) for name in names]
+    if not paths:
+        raise ArgumentValueError(
+            f"{folder} has no backup with a date in its name", hint="pass one of the backup files in it"
+        )
+    if len(paths) > 1:
+        raise ArgumentValueError(
+            f"{folder} has backups from several computers, installations or stores",
+            hint=f"pass one of these, which are the newest of each: {join_arguments(paths)}",
+        )
+    session.output.note(f"Using the newest backup, {paths[0]}.")
+    return paths[0]
 
 
 def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str]:
