@@ -48,14 +48,24 @@ def compile_patterns(
     Raises:
         UnavailableError: the engine is not installed, or does not find what it has to find.
     """
+    hyperscan = load_engine()
+    database = _database(hyperscan, expressions, ignores_case or [False] * len(expressions))
+    _check(hyperscan, database, {**_literals(expressions), **(examples or {})})
+    return database
+
+
+def load_engine() -> Any:
+    """Import the engine, and test it.
+
+    Raises:
+        UnavailableError: it is not installed, or does not work.
+    """
     try:
         import hyperscan
     except ImportError:
         raise UnavailableError("scanning requires the hyperscan package", hint=format_extra_hint("scan")) from None
     _self_test(hyperscan)
-    database = _database(hyperscan, expressions, ignores_case or [False] * len(expressions))
-    _check(hyperscan, database, {**_literals(expressions), **(examples or {})})
-    return database
+    return hyperscan
 
 
 def _database(hyperscan: Any, expressions: Sequence[str], ignores_case: Sequence[bool]) -> Any:

@@ -252,3 +252,11 @@ def test_how_a_credential_is_revoked_is_said_wherever_one_is_reported(command: C
     page = command("prove", "--unknown", ".").out.decode()
     assert github in page
     assert npm in page
+
+
+@pytest.mark.long
+def test_no_hook_is_installed_without_the_engine(command: CommandLine) -> None:
+    (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
+    done = command.shell(f"git init -q && PYTHONPATH=. {sys.executable} -m factorywager scan --install-hook")
+    assert (done.status != 0, "requires the hyperscan package" in done.err) == (True, True), done.err
+    assert not (command.directory / ".git/hooks/pre-commit").exists()

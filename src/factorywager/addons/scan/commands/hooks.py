@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ....cli.results import Result
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Deadline
+from ....matching.vectorscan import load_engine
 from ....model.plurals import format_count
 from ....system.files.descriptor import FileErrors, read_into
 from ....system.files.reading import FileKind, read_user_file_flow
@@ -47,6 +48,7 @@ _MESSAGE: Final = FileKind("a commit message", _MAX_INPUT_SIZE, FileErrors(hints
 
 def install(session: Session, options: Options) -> Result[Any]:
     """Write the hooks, with the options of `FORWARDED_OPTIONS` that were chosen beside ``--install-hook``."""
+    load_engine()  # without it, the hooks would fail at every commit
     done = session.run(hook.install(_arguments(options), dry_run=options.dry_run))
     names = ", ".join(Path(path).name for path in done.paths)
     verb = options.past_or_would("installed", "install").capitalize()
