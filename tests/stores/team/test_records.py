@@ -11,9 +11,12 @@ import pytest
 from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.rotations import Rotations, RotationTask
 from factorywager.blocking import Secrets
+from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
-from factorywager.model import Ref
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import VAULT_KEYS_SERVICE
 from factorywager.operations import Operations
+from factorywager.stores.store import Options, Terms
 from factorywager.stores.team.file import TEAM_FILE_NAME
 
 from .conftest import Member
@@ -37,6 +40,15 @@ def teams(member: Callable[..., Member], own_environment: None, tmp_path: Path) 
 
 def _rotations(member: Member) -> Rotations:
     return Rotations(Operations(member.store), drivers.make, os.environ, 1_800_000_000)
+
+
+def test_the_key_of_the_records_is_never_created_in_the_file(teams: list[Member]) -> None:
+    store, ref, terms = teams[0].store, Ref(VAULT_KEYS_SERVICE, "records"), Terms(Deadline(60), False)
+    before = (teams[0].place / TEAM_FILE_NAME).read_bytes()
+    assert not run(store.exists(ref, terms))
+    assert [run(store.create(ref, Secret(value), terms, Options())) for value in ("one", "two")] == [True, False]
+    assert (run(store.exists(ref, terms)), run(store.get(ref, terms))) == (True, Secret("one"))
+    assert (teams[0].place / TEAM_FILE_NAME).read_bytes() == before
 
 
 def test_each_team_has_rotations_of_its_own(teams: list[Member]) -> None:

@@ -14,7 +14,7 @@ from ...flow import Deadline, Flow
 from ...model import Info, Ref, Secret
 from ...model.partial_values import PartialValues
 from ...model.ref import VAULT_KEYS_SERVICE
-from ..abilities import revised
+from ..abilities import Creates, revised
 from ..store import Options, Terms
 from .access import TeamAccess
 from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, make_damage_error
@@ -96,6 +96,14 @@ class TeamStore:
             yield from self.set_many(ref.service, {ref.name: value}, terms, options)
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
+        if ref.service == VAULT_KEYS_SERVICE:
+            store, key_ref = yield from self._access.locate_record_key(ref, terms)
+            if isinstance(store, Creates):
+                return (yield from store.create(key_ref, value, terms, options))
+            is_new = not (yield from self.exists(ref, terms))
+            if is_new:
+                yield from store.set(key_ref, value, terms, options)
+            return is_new
         existing = yield from self.create_many(ref.service, {ref.name: value}, terms, options)
         return not existing
 
@@ -106,6 +114,11 @@ class TeamStore:
         return (yield from self._access.write(lambda opened: _remove_entries(opened, [ref]), terms))
 
     def exists(self, ref: Ref, terms: Terms) -> Flow[bool]:
+        if ref.service == VAULT_KEYS_SERVICE:
+            key = yield from self.get(ref, terms)
+            if key is not None:
+                key.wipe()
+            return key is not None
         opened = yield from self._access.read(terms)
         if _find_line(opened, ref) is None:
             self._check_absent(opened, ref)
