@@ -16,6 +16,7 @@ from ....model.shell import quote_argument
 from .change import (
     SHARED_SCRIPT_HEADER,
     Exists,
+    ToolChange,
     build_launcher,
     drop_lines,
     is_executable,
@@ -111,7 +112,21 @@ def revert(
     return restored, None if is_ours and not is_needed else texts[1]
 
 
-def find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
+def plan_change(
+    tool: str,
+    change: Callable[[Sequence[str], Sequence[str | None], Sequence[str], str], ToolChange],
+    paths: Sequence[str],
+    texts: Sequence[str | None],
+    places: Sequence[str],
+    program: str,
+    environment: Mapping[str, str],
+) -> Flow[ToolChange]:
+    """`LayeredIntegration.plan_change`, given a tool's name and its `change`."""
+    yield from ()
+    return change(paths, texts, places, program)._replace(warnings=_find_override(tool, environment))
+
+
+def _find_override(tool: str, environment: Mapping[str, str]) -> list[str]:
     """A warning if the tool's variable, which overrides its file, selects another provider."""
     variable = f"{tool.upper()}_KEYRING_PROVIDER"
     if environment.get(variable, "") in ("", "subprocess"):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from ....errors import ArgumentValueError
@@ -79,17 +80,6 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     )
 
 
-def plan_change(
-    paths: Sequence[str],
-    texts: Sequence[str | None],
-    places: Sequence[str],
-    program: str,
-    environment: Mapping[str, str],
-) -> Flow[ToolChange]:
-    yield from ()
-    return change(paths, texts, places, program)._replace(warnings=keyring.find_override("pip", environment))
-
-
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
         raise ArgumentValueError(
@@ -107,6 +97,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     else:
         text = append_block(text, f"[global]\n{MARK}{_LINE}\n")
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords, advice=advice)
+
+
+plan_change: Final = partial(keyring.plan_change, "pip", change)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from ....errors import ArgumentValueError, CorruptError
@@ -32,17 +33,6 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     )
 
 
-def plan_change(
-    paths: Sequence[str],
-    texts: Sequence[str | None],
-    places: Sequence[str],
-    program: str,
-    environment: Mapping[str, str],
-) -> Flow[ToolChange]:
-    yield from ()
-    return change(paths, texts, places, program)._replace(warnings=keyring.find_override("uv", environment))
-
-
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
     if places:
         raise ArgumentValueError(
@@ -58,6 +48,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     if MARK not in text:
         text = f"{MARK}{'' if provider else f'{_KEY} = {chr(34)}subprocess{chr(34)}{chr(10)}'}{text}"
     return ToolChange((text, keyring.command(paths[1], texts[1], program)), passwords=passwords)
+
+
+plan_change: Final = partial(keyring.plan_change, "uv", change)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
