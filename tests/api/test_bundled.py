@@ -24,7 +24,7 @@ def _name_modules(providers: Iterable[provider.BuiltInProvider]) -> set[str]:
 
 _NAMED = [
     (provider, _name_modules(provider.KEYRING_PROVIDERS)),
-    (registry, _name_modules(each for each in registry.BUILT_IN if not each.native)),
+    (registry, _name_modules(each for each in provider.BUILT_IN if not each.native) - {"registry"}),
     (drivers, {name.replace("-", "_") for name in drivers.DRIVERS}),
     (formats, {getattr(each, "_general", each) for each in formats._FORMATS.values()}),
 ]

@@ -21,7 +21,7 @@ from factorywager.stores.credential_manager.store import PERSIST
 from factorywager.stores.keychain.store import UNRESTRICTED
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.provider import BUILT_IN_NAMES, is_supported
-from factorywager.stores.registry import BUILT_IN_BY_NAME, PROVIDERS, open_store
+from factorywager.stores.registry import PROVIDERS, open_store
 from factorywager.stores.store import Option, Options, Terms
 
 REF = Ref("com.example.tool", "token")
@@ -258,7 +258,3 @@ def test_bun_s_options_are_declared_where_they_act() -> None:
     assert (PERSIST.of(given), UNRESTRICTED.of(given)) == ("local", True)
     with pytest.raises(ArgumentValueError, match="persist"):
         PERSIST.of(Options(specific={"persist": "roaming"}))
-
-
-def test_the_names_for_help_are_those_of_the_built_in_stores() -> None:
-    assert ("auto", *BUILT_IN_BY_NAME) == BUILT_IN_NAMES

@@ -66,8 +66,8 @@ class BuiltInProvider:
     """A provider that ships with FactoryWager.
 
     Args:
-        store: the store class, as ``MODULE:CLASS`` relative to this package, or a function that opens the store.
-            Nothing is imported until the store is selected.
+        store: the store class, as ``MODULE:CLASS`` relative to this package, or a function that opens the store from
+            the settings, itself or as ``registry:FUNCTION``. Nothing is imported until the store is selected.
 
     Attributes:
         native: whether this is a system keyring.
@@ -97,7 +97,13 @@ class BuiltInProvider:
             return self._store(settings)
         module, _, name = self._store.partition(":")
         factory = getattr(import_module(f".{module}", __package__), name)
-        store: Store = factory(find_store_address(self.name, settings)) if self.placed else factory()
+        store: Store
+        if module == "registry":
+            store = factory(settings)
+        elif self.placed:
+            store = factory(find_store_address(self.name, settings))
+        else:
+            store = factory()
         return store
 
     def with_factory(self, factory: Callable[[Settings], Store]) -> BuiltInProvider:
@@ -193,8 +199,31 @@ def is_user_store(store: str) -> bool:
 
 AUTO: Final = "auto"  # asks for the default store; not the name of a store
 
-# The names in `registry.BUILT_IN`, for the help text: a shell hook must not load the registry at every prompt.
-BUILT_IN_NAMES: Final = (
-    *(AUTO, *_KEYRING_NAMES, "vault", "openbao", "aws", "ssm", "gcp", "azure", "onepassword", "conjur"),
-    *("k8s", "doppler", "infisical", "team", "forwarded", "memory"),
+# Here and not in the registry, which a shell hook must not load at every prompt.
+BUILT_IN: Final = (
+    *KEYRING_PROVIDERS,
+    BuiltInProvider("vault", "an encrypted file", "registry:open_vault"),
+    BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", "registry:open_openbao", placed=True),
+    BuiltInProvider("aws", "AWS Secrets Manager", "registry:open_aws", placed=True),
+    BuiltInProvider("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
+    BuiltInProvider("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
+    BuiltInProvider("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
+    BuiltInProvider(
+        "onepassword",
+        "1Password, through a Connect server",
+        "onepassword.store:OnePasswordStore",
+        placed=True,
+    ),
+    BuiltInProvider("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
+    BuiltInProvider("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
+    BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
+    BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
+    BuiltInProvider("team", "an encrypted team file in git", "registry:open_team", placed=True),
+    BuiltInProvider(
+        "forwarded",
+        "secrets that `fw project ssh` or `fw project forward` serves, read-only",
+        "registry:open_forwarded",
+    ),
+    BuiltInProvider("memory", "an in-memory store for tests", "memory:get_process_store"),
 )
+BUILT_IN_NAMES: Final = (AUTO, *(provider.name for provider in BUILT_IN))

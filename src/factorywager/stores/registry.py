@@ -18,8 +18,8 @@ from ..model.settings import STORE, Settings, describe_origin
 from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
     AUTO,
+    BUILT_IN,
     BUILT_IN_NAMES,
-    KEYRING_PROVIDERS,
     BuiltInProvider,
     Provider,
     find_store_address,
@@ -59,13 +59,13 @@ if TYPE_CHECKING:
 _REQUIRED_ATTRIBUTES: Final = ("scheme", "summary", "platforms", "open")
 
 
-def _open_vault(settings: Settings) -> Store:
+def open_vault(settings: Settings) -> Store:
     from .vault.store import VaultStore
 
     return VaultStore(settings=settings)
 
 
-def _open_openbao(settings: Settings) -> Store:
+def open_openbao(settings: Settings) -> Store:
     from .fields import FieldsStore
     from .openbao.location import KV_V1_SUFFIX
 
@@ -81,7 +81,7 @@ def _open_openbao(settings: Settings) -> Store:
     return FieldsStore(store, store)
 
 
-def _open_aws(settings: Settings) -> Store:
+def open_aws(settings: Settings) -> Store:
     from .aws.fields import JsonFields
     from .aws.store import AwsStore
     from .fields import FieldsStore
@@ -90,43 +90,19 @@ def _open_aws(settings: Settings) -> Store:
     return FieldsStore(store, JsonFields(store))
 
 
-def _open_team(settings: Settings) -> Store:
+def open_team(settings: Settings) -> Store:
     from .team.store import TeamStore
 
     return TeamStore(find_store_address("team", settings), settings, key_store=open_user_store)
 
 
-def _open_forwarded(settings: Settings) -> Store:
+def open_forwarded(settings: Settings) -> Store:
     from ..model.settings import SOCKET
     from .forwarded.store import ForwardedStore
 
     return ForwardedStore(settings.find(SOCKET)[0])
 
 
-BUILT_IN: Final = (
-    *KEYRING_PROVIDERS,
-    BuiltInProvider("vault", "an encrypted file", _open_vault),
-    BuiltInProvider("openbao", "an OpenBao or HashiCorp Vault server", _open_openbao, placed=True),
-    BuiltInProvider("aws", "AWS Secrets Manager", _open_aws, placed=True),
-    BuiltInProvider("ssm", "AWS Systems Manager Parameter Store", "aws.parameters:ParameterStore", placed=True),
-    BuiltInProvider("gcp", "Google Cloud Secret Manager", "google.store:GoogleStore", placed=True),
-    BuiltInProvider("azure", "Azure Key Vault", "azure.store:AzureStore", placed=True),
-    BuiltInProvider(
-        "onepassword",
-        "1Password, through a Connect server",
-        "onepassword.store:OnePasswordStore",
-        placed=True,
-    ),
-    BuiltInProvider("conjur", "CyberArk Conjur", "conjur.store:ConjurStore"),
-    BuiltInProvider("k8s", "Kubernetes Secrets, through kubectl", "kubernetes.store:KubernetesStore", placed=True),
-    BuiltInProvider("doppler", "a Doppler config", "doppler.store:DopplerStore", placed=True),
-    BuiltInProvider("infisical", "an Infisical folder", "infisical.store:InfisicalStore", placed=True),
-    BuiltInProvider("team", "an encrypted team file in git", _open_team, placed=True),
-    BuiltInProvider(
-        "forwarded", "secrets that `fw project ssh` or `fw project forward` serves, read-only", _open_forwarded
-    ),
-    BuiltInProvider("memory", "an in-memory store for tests", "memory:get_process_store"),
-)
 BUILT_IN_BY_NAME: Final[Mapping[str, BuiltInProvider]] = MappingProxyType(
     {provider.name: provider for provider in BUILT_IN}
 )
