@@ -15,6 +15,7 @@ from factorywager.model import Ref
 from factorywager.stores.aws.names import encode_secret_name
 from factorywager.stores.aws.store import AwsStore
 from factorywager.stores.store import Terms
+from harness.command_line import CommandLine
 from harness.mocks.aws import Moto
 
 pytestmark = pytest.mark.external
@@ -79,3 +80,9 @@ def test_a_late_list_deletes_nothing(
         assert machine.entries() == {"pushed": "two"}
     finally:
         server.behind.unlink()
+
+
+def test_list_all_has_the_secrets_that_aws_manages(store: AwsStore, server: Moto, command: CommandLine) -> None:
+    server.client("secretsmanager").create_secret(Name="events!connection/crm/1f2e", SecretString='{"key": "made-up"}')
+    done = command("list", "--all", "--names", "--store", "aws", env=server.environment)
+    assert "events!connection/crm/1f2e" in done.out.decode().split(), done.err
