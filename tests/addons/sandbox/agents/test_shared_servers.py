@@ -16,7 +16,9 @@ _STEP = f'echo "<$GITHUB_TOKEN>"; curl -sS -H "Authorization: Bearer $GITHUB_TOK
 def _converse(machine: Workstation, line: str) -> str:
     """Start an interactive Codex in tmux, let it carry out one step, and close its terminal; return the result."""
     require("tmux")
-    tmux, model = ("tmux", "-L", "terminal"), machine.model
+    # `kill-server` returns before the server has ended, and a new session on its socket would end with it.
+    tmux = ("tmux", "-L", f"terminal{len(machine.model.requests)}")
+    model = machine.model
     model.steps, model.results = [_STEP], []
 
     def read_screen() -> str:
