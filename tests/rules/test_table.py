@@ -62,8 +62,8 @@ def check_export(world):
 
 
 def check_list(world):
-    assert set(map(name_entry, world.values)) <= set(world.user.do("list --names").split())
-    assert int(world.user.do(f"list {PASSWORD} --count")) > 0
+    assert set(map(name_entry, world.values)) <= {row["name"] for row in json.loads(world.user.do("list --json"))}
+    assert json.loads(world.user.do(f"list {PASSWORD} --json"))
 
 
 def check_status(world):

@@ -2,7 +2,8 @@
 
 In a project, the project's secrets are listed first, followed by those shared by all projects. That includes the
 variables that `fw run` takes from the team file or another source, unless you pass `--store`. A note names the other
-profiles and apps that have values, and the command fails if it cannot read a source.
+profiles and apps that have values, and the command fails if it cannot read a source. `--names` and `--count` cover
+only the store's own entries, which `fw delete` and `fw secret copy` accept.
 
 At a terminal, a project's secrets appear under their variable names; piped output, `--names` and `--json` use the
 stored names. PATTERN matches either.
@@ -97,14 +98,14 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
         else (*session.services, session.shared_service)
     )
     rows = _list_rows(session, options, services)
-    inventory = None if options.all or options.store else _take_inventory(session, options)
+    if options.count:
+        return Result(text=str(len(rows)))
+    if options.names:
+        return Result(text="\n".join(_name(row, options) for row in rows) if rows else None)
+    inventory = None if options.all or options.store else _take_inventory(session)
     failure = None if inventory is None else _report_failures(session, inventory)
     if inventory is not None:
         rows = _add_places(session, options, rows, inventory)
-    if options.count:
-        return Result(text=str(len(rows)), failure=failure)
-    if options.names:
-        return Result(text="\n".join(_name(row, options) for row in rows) if rows else None, failure=failure)
     if inventory is None and rows and os.isatty(STDOUT) and _has_protection_key(session):
         rows = _mark_protected(session, rows)
     statuses = _read_rotation_statuses(
@@ -141,14 +142,11 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
     )
 
 
-def _take_inventory(session: Session, options: Options) -> Inventory | None:
+def _take_inventory(session: Session) -> Inventory | None:
     if find_manifest(session) is None:
         return None
-    from ....project.inventory import take_inventory
     from ...project import current
 
-    if options.count or options.names:
-        return session.run(take_inventory(current.resolver(session), everywhere=False))
     return current.find_inventory(session)
 
 
