@@ -246,6 +246,11 @@ def describe_result(report: ScanReport) -> str:
     )
 
 
+def _format_exceptions(report: ScanReport, entries: Sequence[SkippedEntry]) -> str:
+    names = dict.fromkeys(report.variables.get(left.ref, left.ref.name) for left in entries)
+    return " ".join(f"--except {quote_argument(name)}" for name in names)
+
+
 def _warn_of_secrets(session: Session, report: ScanReport) -> None:
     """Warn of the secrets that cannot be searched for."""
     by_reason: dict[str, list[SkippedEntry]] = {}
@@ -273,7 +278,8 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
             session.output.warning(f"did not search for {listing}: the value {why}")
         elif why == FROM_COMMAND:
             session.output.warning(
-                f"did not search for {listing}: a scan does not run the command that prints the value"
+                f"did not search for {listing}: a scan does not run the command that prints the value; add "
+                f"`{_format_exceptions(report, entries)}` to accept that"
             )
         elif why == FORGOTTEN:
             session.output.warning(
