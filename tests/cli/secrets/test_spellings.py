@@ -79,7 +79,7 @@ def test_every_way_to_name_it_finds_one_entry(shop: CommandLine, words: tuple[st
 
 def test_another_profile_s_service_is_the_project_s(shop: CommandLine) -> None:
     assert shop("set", "STRIPE_KEY", "--service", "local.shop/live", stdin=b"example-live").status == 0
-    assert _list_all(shop) == ["local.shop/stripe-key", "local.shop/live/stripe-key"]
+    assert _list_all(shop) == ["local.shop/stripe-key", "local.shop/live/STRIPE_KEY"]
     assert _run(shop, "STRIPE_KEY", "--profile", "live") == "example-live"
     assert "the profile live" in shop("list").err
 
@@ -98,8 +98,10 @@ def test_an_undeclared_name_has_one_entry_too(shop: CommandLine) -> None:
     assert len(_list_all(shop)) == 2
 
 
-def test_set_declares_a_variable_as_it_was_typed(shop: CommandLine) -> None:
-    assert "Declared openai_api_key" in shop("set", "openai_api_key", stdin=b"example-key").err
+def test_set_offers_to_declare_a_variable_as_it_was_typed(shop: CommandLine) -> None:
+    done = shop("set", "openai_api_key", stdin=b"example-key")
+    assert (shop.directory / "factorywager.toml").read_text() == MANIFEST
+    _follow(shop, done.err.replace("Run `", "run `"))
     assert _run(shop, "openai_api_key") == "example-key"
     assert shop("set", "OPENAI_API_KEY", stdin=b"example-new").status == 0
     assert (_run(shop, "openai_api_key"), len(_list_all(shop))) == ("example-new", 2)
@@ -202,9 +204,9 @@ def test_a_change_names_the_dotenv_line_that_wins(command: CommandLine) -> None:
 
 def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:
     _extend(shop, '[sources.far]\nkind = "no-such-kind"\n[secrets.FAR]\nchain = ["far"]\n')
-    for options in ((), ("--names",)):
-        done = shop("list", *options)
-        assert (done.status != 0, b"stripe-key" in done.out, "could not read far" in done.err) == (True, True, True)
+    done = shop("list")
+    assert (done.status != 0, b"stripe-key" in done.out, "could not read far" in done.err) == (True, True, True)
+    assert shop("list", "--names") == (0, b"stripe-key\n", "")
 
 
 @pytest.mark.long

@@ -117,6 +117,9 @@ def copy_key(project, person, environment):
             where = ["--to-service", project.read_service(PRODUCTION)] if environment is PRODUCTION else [target]
             with project.step("copy a key", *project.people):
                 person.fw("secret", "copy", name, *where, "--yes")
+                if target not in (name, *blanks):  # a script's copy could be a spare, so it is not declared
+                    person.fw("project", "add", target)
+                    person.fw("setup")
                 _finish_change(project, person, environment, target, person.stored[DEVELOPMENT, name])
 
 

@@ -2,6 +2,7 @@
 
 In a project's services, ``STRIPE_KEY`` and ``stripe-key`` mean the same entry. If both exist, a declared variable means
 the one that `run` uses, and with ``--service`` or a reference the exact name wins. Other services take names as given.
+A new entry gets the name as typed, by which the library, Bun and references read it, unless that name is a variable.
 
 Reading falls back to the service that all projects share. A change stays in the project and in the selected profile.
 """
@@ -39,7 +40,8 @@ def resolve_for_reading(session: Session, name: str) -> Ref:
     session.tolerate_broken_manifest((name,))
     if _is_outside_project(session, name) and len(set(list_candidates(session, name))) == 1:
         return session.ref(name)
-    return find_entry(session, name) or find_shared_entry(session, name) or _name_new_entry(session, name)
+    found = find_entry(session, name) or find_shared_entry(session, name)
+    return found or _name_new_entry(session, name, is_exact=not _uses_project(session, name))
 
 
 def resolve_for_changing(session: Session, name: str) -> Ref:
@@ -48,19 +50,29 @@ def resolve_for_changing(session: Session, name: str) -> Ref:
         return session.ref_to_write(name)
     if (found := find_entry(session, name, reading=False)) is not None:
         return _select_profile(session, name, found)
-    return (find_shared_entry(session, name) if is_fixed_name(session, name) else None) or _name_new_entry(
-        session, name
-    )
+    shared = find_shared_entry(session, name) if is_fixed_name(session, name) else None
+    return shared or _name_new_entry(session, name, is_exact=not _uses_project(session, name))
 
 
-def resolve_for_storing(session: Session, name: str) -> Ref:
-    """The entry to which a new value goes. Warns of each entry with the same name that keeps its value."""
+def resolve_for_storing(session: Session, name: str, *, is_plain: bool = False) -> Ref:
+    """The entry to which a new value goes. Warns of each entry with the same name that keeps its value.
+
+    Args:
+        is_plain: whether the name is a reference that the command has made of a name without a service.
+    """
     ref = session.ref_to_write(name)
     if not _is_outside_project(session, name):
         found = None
         with nullcontext() if _uses_project(session, name) else suppress(AccessDeniedError):  # it may be write-only
             found = find_first_existing(session, list_candidates(session, name, reading=False))
-        ref = _name_new_entry(session, name) if found is None else _select_profile(session, name, found)
+        is_exact = not (is_plain or _uses_project(session, name))
+        typed = ref.name
+        if found is None:
+            ref = _name_new_entry(session, name, is_exact=is_exact)
+        else:
+            ref = _select_profile(session, name, found)
+        if ref.name != typed and (is_exact or not looks_like_variable(typed)):
+            _explain_stored_name(session, typed, ref, is_exact=is_exact)
     if (other := _find_shared_duplicate(session, name, ref)) is not None:
         session.output.warning(
             f"this changes only {ref}; the shared secret {other} keeps its value (add `--service {other.service}` to "
@@ -243,21 +255,30 @@ def _find_migrated_name(name: str) -> str:
     )
 
 
-def _name_new_entry(session: Session, name: str) -> Ref:
-    """The entry for a name that has none yet."""
+def _name_new_entry(session: Session, name: str, *, is_exact: bool) -> Ref:
+    """The entry for a name that has none yet: the name as typed, unless it stands for a variable.
+
+    Args:
+        is_exact: whether the user has named the service. Then only a declaration that would miss the entry changes it.
+    """
     ref = session.ref(name)
     if _is_outside_project(session, name):
         return ref
     from ...project.legacy_names import prefers_variable_names
 
-    project, service = find_project(session, ref.service), ref.service
-    names = [variable_to_entry_name(ref.name), ref.name] if is_typed_as_variable(ref.name) else [ref.name]
+    project = find_project(session, ref.service)
+    service = ref.service
+    names = [ref.name]
     if project is not None and (declaration := find_declaration(project.manifest, ref.name)) is not None:
         refs = _list_declared_entries(session, declaration) if _uses_project(session, name) else []
         refs = refs or project.manifest.list_refs(declaration, "store", service)
+        if is_exact and ref in refs:
+            return ref
         home = project.manifest.find_home_service(declaration.variable)
         service = home if any(each.service == home for each in refs) else refs[0].service
         names = [each.name for each in refs if each.service == service]
+    elif looks_like_variable(ref.name) and not is_exact:
+        names = [variable_to_entry_name(ref.name), ref.name]
     is_variable_first = len(names) > 1 and session.run(prefers_variable_names(session.operations, service))
     return Ref(service, names[-1] if is_variable_first else names[0])
 
@@ -402,6 +423,21 @@ def find_declared_variable(session: Session, ref: Ref) -> str | None:
 
 
 # --- two entries for one name -----------------------------------------------------------------
+
+
+def _explain_stored_name(session: Session, typed: str, ref: Ref, *, is_exact: bool) -> None:
+    """Say that a value goes to another name than the typed one. Renaming the entry could break a program."""
+    from ...model.shell import quote_argument
+
+    declarations = list_declarations(session, ref)
+    if not declarations:
+        rename = f"{format_command(session, 'rename', session.store, ref)} {quote_argument(typed)}"
+        session.output.warning(
+            f"{typed} is stored as {ref.name}, and the library, Bun and references find it only by that name; to "
+            f"rename it, run `{rename}`"
+        )
+    elif is_exact or not any(typed in (each.variable, each.entry) for each in declarations):
+        session.output.note(f"The library, Bun and references find {typed} by its stored name, {ref.name}.")
 
 
 def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:

@@ -94,7 +94,8 @@ def run(session: Session, options: Options) -> Result[Declared]:
     file = find_nearest_manifest(identify_path(os.curdir), project.root)
     existing = project.manifest.declarations.get(options.name)
     own_keys = _read_own_declarations(file).get(options.name)
-    is_implied = existing is not None and own_keys == {} and _has_stored_value(session, options.name)
+    is_bare = own_keys in ({}, {"required": False})
+    is_implied = existing is not None and is_bare and _has_stored_value(session, options.name)
     if (existing is not None or own_keys is not None) and not is_implied:
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
@@ -107,6 +108,8 @@ def run(session: Session, options: Options) -> Result[Declared]:
             f"{similar} is declared too; the two are separate variables, and each needs its own value"
         )
     keys = options.to_declaration()
+    if own_keys:  # `secret move` has declared it as optional
+        keys.setdefault("required", True)
     change = file.plan_keys(options.name, keys) if is_implied else file.plan_declarations({options.name: keys})
     change.write(dry_run=options.dry_run)
     tree = parse_manifest(change.after, file.display_path)

@@ -32,19 +32,21 @@ class PendingDeclaration(NamedTuple):
         project: the project that gets it; ``None`` if the variable is not to be declared.
         keys: the keys of the declaration.
         setting: the line that sets the variable, such as ``.env:3``, if it is a setting and stays one.
+        has_line: whether an imported file has a line for the variable.
     """
 
     variable: str
     project: Project | None
     keys: Mapping[str, Any] = {}
     setting: str | None = None
+    has_line: bool = False
 
     @classmethod
     def plan(cls, session: Session, name: str, ref: Ref, value: Secret | None = None) -> PendingDeclaration | None:
         """Return the declaration that a new secret needs, or ``None`` if it needs none.
 
-        At a terminal the user is asked. A script declares a name that is written like a variable, unless it names the
-        service too, and any name for which a dotenv file has an empty or sample line.
+        At a terminal the user is asked. A script declares a name in upper case, unless it names the service too, and
+        any name for which a dotenv file has an empty or sample line.
 
         Args:
             value: the one that the user has entered; any other is taken for a secret.
@@ -64,13 +66,14 @@ class PendingDeclaration(NamedTuple):
             return cls(variable, None, setting=found[1].format_location(variable))
         if not is_plain and found is None:
             return cls(variable, None) if typed.isupper() and project.manifest.dotenvs else None
-        should_declare = found is not None or is_typed_as_variable(name)
+        should_declare = found is not None or looks_like_variable(name)
         if session.can_prompt_at_terminal and not session.dry_run:
             question = f"Add {variable} to the manifest for `fw run`? [Y/n]"
             should_declare = session.prompts.line(question, "").strip().lower() in ("", "y", "yes")
             if not should_declare:
                 return None
-        return cls(variable, project if should_declare else None, _draft_keys(project, variable, ref))
+        keys = _draft_keys(project, variable, ref)
+        return cls(variable, project if should_declare else None, keys, has_line=found is not None)
 
     def apply(self, session: Session) -> list[str]:
         """Declare the variable, and return the notes.  The value is stored, so a read-only manifest is no error."""
@@ -91,7 +94,8 @@ class PendingDeclaration(NamedTuple):
         except FactoryWagerError as error:
             session.output.warning(f"could not add {self.variable} to the manifest: {error}; {error.hint or by_hand}")
             return []
-        note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable} in {file.display_path}."
+        optional = " as optional" if self.keys.get("required") is False else ""
+        note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable}{optional} in {file.display_path}."
         return [note, *self._advise_sharing(session)]
 
     def _advise_sharing(self, session: Session) -> list[str]:

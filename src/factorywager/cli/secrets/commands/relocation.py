@@ -29,9 +29,11 @@ from ..moving import (
 from ..naming import (
     find_declared_variable,
     find_entry,
+    find_first_existing,
     find_project,
     format_command_argument,
     is_project_service,
+    list_candidates,
     list_declarations,
     resolve_for_storing,
 )
@@ -95,7 +97,7 @@ def relocate_secret(
         runs = _describe_affected_runs(session, old, new) if is_move else []
         protection_plan = _plan_target(session, new) if source_entry.is_protected else None
         _confirm_losses(session, options, new, source_entry, lost if is_move else [], protection_plan)
-        pending = _plan_declaration(session, options.target, old, new)
+        pending = _plan_declaration(session, options.target, old, new, is_move=is_move)
         if options.dry_run:
             _dry_run(session, old, new, source_entry, is_move=is_move)
         else:
@@ -163,16 +165,20 @@ def _resolve_target(
     store = options.to_store or provider
     target_session = session if store is None else session.switch_store(store, session.open_store(store))
     if is_project_service(session, ref.service):
-        found = (
-            find_entry(target_session, format_reference(ref), reading=False)
-            if text is None
-            else resolve_for_storing(target_session, format_reference(ref))
-        )
-        is_respelled = (
-            is_move and target_session is session and found == old.ref and not session.in_project
-        )  # leaves no twin
-        ref = ref if found is None or is_respelled else found
+        target = format_reference(ref)
+        is_plain = session.in_project and options.to_service is None and not is_reference(text or "")
+        is_usual = is_plain and looks_like_variable(ref.name)
+        may_respell = is_move and target_session is session and not is_usual  # which leaves no twin
+        if text is None:
+            ref = find_entry(target_session, target, reading=False) or ref
+        elif not (may_respell and _is_respelling(session, old.ref, ref)):
+            ref = resolve_for_storing(target_session, target, is_plain=is_plain)
     return EntryLocation(old.operations if store is None else target_session.operations, ref)
+
+
+def _is_respelling(session: Session, old: Ref, new: Ref) -> bool:
+    """Whether the new name is another spelling of the entry's own."""
+    return find_first_existing(session, list_candidates(session, format_reference(new), reading=False)) == old
 
 
 def _advise_target(*_: object) -> str:
@@ -278,15 +284,24 @@ def _dry_run(
 
 
 def _plan_declaration(
-    session: Session, target: str | None, old: EntryLocation, new: EntryLocation
+    session: Session, target: str | None, old: EntryLocation, new: EntryLocation, *, is_move: bool
 ) -> PendingDeclaration | None:
-    """A target in capitals is a variable, if the source is one or the project has dotenv files."""
+    """A target in capitals is a variable, if the source is one or the project has dotenv files.
+
+    Without a line in those files, a script's target may be a spare such as ``API_TOKEN_OLD``, which the script deletes
+    later. So a copy is not declared, and a renamed variable is optional.
+    """
     if target is None or not target.isupper() or new.operations is not old.operations:
         return None
     project = find_project(session, new.ref.service)
     if project is None or not (project.manifest.dotenvs or list_declarations(session, old.ref)):
         return None
-    return PendingDeclaration.plan(session, target, new.ref)
+    pending = PendingDeclaration.plan(session, target, new.ref)
+    if pending is None or pending.has_line or session.can_prompt_at_terminal:
+        return pending
+    if is_move and list_declarations(session, old.ref):
+        return pending._replace(keys={**pending.keys, "required": False})
+    return pending._replace(project=None)
 
 
 def _update_manifest(
