@@ -21,7 +21,7 @@ from ..project.folder_services import list_folder_services
 from ..project.migrated.file_records import FileRecord
 from ..project.migrated.journals import find_migrated_service
 from ..records.journal import Journal
-from ..system.files.reading import read_regular_file
+from ..system.files.reading import decode_file_text, read_regular_file
 from ..system.repositories import find_worktree_root, resolve_git_file
 from .importing.finding import find_repository_root
 
@@ -193,6 +193,6 @@ def _get_string(document: Any, *path: str) -> str | None:
 def _read_text(path: str) -> str:
     """A file's text; empty if it cannot be read: a name is only a proposal."""
     try:
-        return read_regular_file(path, _MAX_BYTES).decode(errors="replace")
+        return decode_file_text(read_regular_file(path, _MAX_BYTES))
     except OSError:
         return ""

@@ -192,6 +192,21 @@ def test_a_workspace_library_loads_the_file_of_the_app_that_imports_it(tmp_path:
     assert find_loaders(tmp_path, files, "api/.env") == "dotenv"
 
 
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-8"])
+@pytest.mark.parametrize(
+    ("name", "text", "loaders"),
+    [
+        ("requirements.txt", "python-dotenv==1.0.1\r\nFlask==3.0.0\r\n", "python-dotenv"),
+        ("package.json", package(dev="node --env-file=.env a.js"), "node"),
+        ("a.js", f"{CONFIG}()", "dotenv"),
+        ("compose.yaml", "services: {}", "compose"),
+    ],
+)
+def test_a_byte_order_mark_hides_no_loader(tmp_path: Path, name: str, text: str, loaders: str, encoding: str) -> None:
+    (tmp_path / name).write_bytes(f"\ufeff{text}".encode(encoding))
+    assert find_loaders(tmp_path, {}) == loaders
+
+
 @pytest.mark.parametrize(
     ("files", "loaders"),
     [

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from ...model.paths import make_relative_path
-from ...system.files.reading import read_regular_file
+from ...system.files.reading import decode_file_text, read_regular_file
 
 TEST: Final = "test"
 
@@ -83,7 +83,8 @@ def find_scripts(argv: Sequence[str], directory: str) -> list[str]:
     from ...model.json_reading import read
 
     try:
-        scripts = dict(read(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES).decode())["scripts"])
+        text = decode_file_text(read_regular_file(os.path.join(directory, "package.json"), _MAX_BYTES))
+        scripts = dict(read(text)["scripts"])
     except (OSError, ValueError, KeyError, TypeError, RecursionError):
         return []  # the package manager reports it
     found, pending = [], list(argv[1:])

@@ -15,7 +15,7 @@ from ...model.named_tuple import NamedTuple
 from ...model.paths import make_relative_path
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link
-from ...system.files.reading import read_regular_file
+from ...system.files.reading import convert_to_utf8, read_regular_file
 from ..exclusions import FWIGNORE, GITIGNORE, ExclusionRules
 from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ..manifest.compiled import Manifest
@@ -137,7 +137,10 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
         yield from compose.find_reads(decode_yaml(raw), name)
         return
-    if len(raw) > _MAX_BYTES or b"\0" in raw[:1024]:
+    if len(raw) > _MAX_BYTES:
+        return
+    raw = convert_to_utf8(raw)
+    if b"\0" in raw[:1024]:
         return
     text = raw.decode("utf-8", "replace").replace("\r\n", "\n").removeprefix("\ufeff")
     read = find_reader(name, text[:200])

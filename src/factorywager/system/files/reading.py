@@ -159,6 +159,11 @@ def decode_file_text(raw: bytes | bytearray) -> str:
     return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
 
 
+def convert_to_utf8(raw: bytes) -> bytes:
+    """Return a file that has a byte order mark as UTF-8 without one, and any other file as it is."""
+    return decode_file_text(raw).encode() if raw.startswith((*_UTF16_BOMS, b"\xef\xbb\xbf")) else raw
+
+
 def read_trusted_file(
     path: str, max_size: int, errors: FileErrors = DEFAULT_FILE_ERRORS, *, found_from: str | None = None
 ) -> bytes | None:

@@ -13,7 +13,7 @@ from typing import Final, Literal, NamedTuple
 from ....project.dotenv.file_names import is_dotenv_name
 from ....project.dotenv.source_files import should_search_folder
 from ....system.files.descriptor import is_link
-from ....system.files.reading import read_regular_file
+from ....system.files.reading import convert_to_utf8, read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000
@@ -137,7 +137,7 @@ class RepositoryTree:
         except (OSError, ValueError):  # a path from a Compose file may hold a NUL
             return b""
         self._bytes_left -= len(raw)
-        return raw
+        return convert_to_utf8(raw)
 
     def read_code(self, path: str) -> bytes:
         """`read_bytes`; of a Jupyter notebook, only the code cells."""
