@@ -15,6 +15,7 @@ from collections.abc import Collection, Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ..model import Secret
+from ..model.msys import build_msys_exclusions
 from ..model.settings import HOOK_STATE, Settings
 from ..model.wsl import build_wslenv
 from ..system.files.reading import read_regular_file
@@ -168,7 +169,9 @@ def build_record_variables(
     timestamp: int = 0,
     step: str = "",
 ) -> dict[str, str]:
-    """Return the record, and ``WSLENV``, for this process's environment with these values; call it before adding them.
+    """Return the variables to set along with these values: the record, and the lists for WSL and Git Bash.
+
+    Call it before adding the values to this process's environment.
 
     Args:
         resolver: of their project, if they have one.
@@ -191,7 +194,7 @@ def build_record_variables(
         os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
     }
     record = encode_delivery_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
-    shared = build_wslenv({**os.environ, **values}, values)
+    shared = build_wslenv({**os.environ, **values}, values) | build_msys_exclusions(os.environ, values)
     return {name.decode(): text.decode() for name, text in record.items()} | shared
 
 

@@ -12,7 +12,7 @@ from ..model.settings import is_wsl
 from ..model.wsl import build_wslenv
 from ..project.delivery_record import encode_delivery_record
 from ..system.launch import Program
-from .environment import encode_name, respell_names
+from .environment import encode_name, read_own_environment, respell_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -204,6 +204,8 @@ class RunResources:
                 command_input.argv[0], environment, command_input.npmrc, self.npm_files, inherited=will_exec
             )
         environment = respell_names(environment, command_input.child_env.spellings)
+        if os.name == "nt":
+            environment = _exclude_from_path_conversion(command_input, environment)
         program = Program([os.fsencode(word) for word in command_input.argv], environment)
         if self.broker is None:
             return program
@@ -277,3 +279,19 @@ def _share_with_windows(
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
     shared = build_wslenv(texts, names, [*map(os.fsdecode, paths)])
     return {os.fsencode(name): os.fsencode(text) for name, text in shared.items()}
+
+
+def _exclude_from_path_conversion(
+    command_input: CommandInput, environment: Mapping[bytes, bytes]
+) -> dict[bytes, bytes]:
+    """Return the environment in which Git Bash converts only the caller's own values."""
+    from ..model.msys import EXCLUSIONS, build_msys_exclusions
+
+    prepared = command_input.child_env
+    delivered = {*command_input.origins, *prepared.secret_values, *prepared.file_literals}
+    own = {name: value for name, value in read_own_environment().items() if name not in delivered}
+    texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
+    given = {name: text for name, text in texts.items() if own.get(encode_name(name)) != os.fsencode(text)}
+    if exclusions := build_msys_exclusions(texts, given):
+        texts = {name: text for name, text in texts.items() if name.upper() != EXCLUSIONS} | exclusions
+    return {os.fsencode(name): os.fsencode(text) for name, text in texts.items()}

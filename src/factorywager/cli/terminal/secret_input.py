@@ -23,6 +23,10 @@ _ARGUMENT_WARNING = (
     f"a secret passed as an argument is saved in your shell history and visible "
     f"{'in Task Manager' if os.name == 'nt' else 'in `ps`'}; pipe it in, or omit it and type it at the prompt"
 )
+_CONVERSION_WARNING = (
+    "Git Bash turns an argument that starts with a slash into a Windows path, and this value looks like one; "
+    "if you typed something else, store it again at the prompt"
+)
 
 
 def read_secret(session: Session, argument: str | None, question: str) -> Secret:
@@ -38,6 +42,8 @@ def read_secret(session: Session, argument: str | None, question: str) -> Secret
 
     if argument is not None and argument != "-":
         session.output.warning(_ARGUMENT_WARNING)
+        if os.name == "nt" and "MSYSTEM" in os.environ and argument.lstrip("+")[1:3] == ":/":
+            session.output.warning(_CONVERSION_WARNING)
         raw = Secret(argument)
     elif os.isatty(_STDIN):
         try:

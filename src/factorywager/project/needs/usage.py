@@ -142,7 +142,7 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
     raw = convert_to_utf8(raw)
     if b"\0" in raw[:1024]:
         return
-    text = raw.decode("utf-8", "replace").replace("\r\n", "\n").removeprefix("\ufeff")
+    text = raw.decode("utf-8", "replace").replace("\r\n", "\n")
     read = find_reader(name, text[:200])
     if read is not None:
         yield from read(text)

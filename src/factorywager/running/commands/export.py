@@ -30,6 +30,7 @@ from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import ArgumentValueError
 from ...flow import Deadline
+from ...model.msys import build_msys_exclusions
 from ...model.settings import PROFILE
 from ...project.delivery_record import EXTENDED_VARIABLES, describe_step
 from ...project.manifest.compiled import DEFAULT_PROFILE
@@ -202,11 +203,11 @@ def _sets_environment(options: Options) -> bool:
 def _build_record(
     selection: VariableSelection, values: Mapping[str, str], *, modes: Collection[str] = (), step: str = ""
 ) -> dict[str, str]:
-    """Return the variables by which a later `fw` tells these values from the caller's, if it could choose others."""
+    """Return the variables that go with these values; the record only if a later `fw` could choose other values."""
     resolver = selection.resolver
     has_profiles = any(profile != DEFAULT_PROFILE for profile in resolver.project.profiles)
     if not values or not (resolver.manifest.dotenvs or resolver.manifest.members or has_profiles):
-        return {}
+        return build_msys_exclusions(os.environ, values)
     from ...project.inheritance import build_record_variables
 
     return build_record_variables(values, resolver, selection.settings, modes, _FIXED_TIME, step)

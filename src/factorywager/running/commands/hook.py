@@ -35,6 +35,7 @@ from ...cli.project import current
 from ...cli.results import Result
 from ...cli.session import Session
 from ...errors import FactoryWagerError, NotFoundError
+from ...model.msys import build_msys_exclusions
 from ...model.paths import format_path, identify_path
 from ...model.settings import HOOK_STATE, OFFLINE, PROFILE, SOURCE_SETTINGS, is_behind_broker
 from ...model.wsl import build_wslenv
@@ -353,7 +354,9 @@ def _resolve_shell_values(
         resolver.require(found)
     except FactoryWagerError as error:
         notes.append(_format_error(error))
-    return values and values | build_wslenv({**own_variables, **values}, values)
+    if not values:
+        return {}
+    return values | build_wslenv({**own_variables, **values}, values) | build_msys_exclusions(own_variables, values)
 
 
 def _report_untrusted_members(session: Session) -> list[str]:

@@ -1,0 +1,133 @@
+"""Git Bash converts values that look like paths for a Windows program, but an app gets what it got from its `.env`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from harness.platforms.windows_bash import install_windows_bash
+from harness.platforms.windows_project import WindowsProject
+from harness.platforms.wine import Wine
+
+pytestmark = pytest.mark.long  # Windows starts slowly
+
+KEY = "/k7Hq2Lx9Wd4Tq5Zm8Vb3Nc6Xk1Wd4p7Rw2nXc9L"
+VALUES = {
+    "AWS_SECRET_ACCESS_KEY": KEY,
+    "SESSION_SECRET": "+/Tq5Zm8Vb3Nc6Xk1Wd4p7Rw2nXc9Lk7Hq2Lx9W=",
+    "TF_VAR_api_token": "//Vb3Nc6Xk1Wd4p7Rw2nXc9Lk7Hq2Lx9Wd4Tq5Zm",
+    "BASE_PATH": "/api",
+    "MOUNTS": "/srv/a:/srv/b",
+    "FLAGS": "root=/srv",
+    "OUT": "./dist",
+}
+# The script's own variables.  The first starts like one of the project's, and the second replaces one.
+OWN = {"BASE_PATH_TO_TOOLS": "/c/tools", "OUT": "/c/out", "MINE": "/mine"}
+SHOW = f"import json, os; print(json.dumps({{name: os.environ.get(name) for name in {[*VALUES, *OWN]}}}))"
+EXCLUSIONS = "MSYS2_ENV_CONV_EXCL"
+USER = {EXCLUSIONS: "MINE"}
+EXPECTED = VALUES | {"BASE_PATH_TO_TOOLS": "C:/tools", "OUT": "C:/out", "MINE": "/mine"}
+
+
+class BashProject(WindowsProject):
+    """A project whose `start.sh` starts a Python app that loads `.env`."""
+
+    def __init__(self, wine: Wine, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        super().__init__(wine, directory, monkeypatch)
+        self.bash = wine.path(install_windows_bash())
+        self.env |= USER
+        self.script(f"from dotenv import load_dotenv\nload_dotenv()\n{SHOW}\n", "app.py")
+        Path(".env").write_text("".join(f"{name}={value}\n" for name, value in VALUES.items()))
+        exports = "".join(f"export {name}={value}\n" for name, value in OWN.items())
+        Path("start.sh").write_text(f"{exports}exec '{self.python}' app.py\n")
+
+    def run_import(self) -> None:
+        done = self.fw("import", "--yes")
+        assert (done.status, KEY in Path(".env").read_text()) == (0, False), done
+
+    def run_bash(self, script: str, **env: str) -> bytes:
+        done = self.wine.run([self.bash, "-c", script], env=self.env | env)
+        assert done.status == 0, done
+        return done.out
+
+    def start_through(self, *words: str, **env: str) -> dict[str, str]:
+        done = self.fw(*words, "--", self.bash, "start.sh", **env)
+        assert done.status == 0, done
+        return json.loads(done.out)
+
+    def start_after(self, code: bytes) -> dict[str, str]:
+        """Evaluate shell code, and then run `start.sh` in the same shell."""
+        Path("code.sh").write_bytes(code)
+        return json.loads(self.run_bash(". ./code.sh; . ./start.sh"))
+
+
+@pytest.fixture
+def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> BashProject:
+    return BashProject(wine, tmp_path, monkeypatch)
+
+
+@pytest.mark.smoke
+def test_a_bash_script_starts_the_app_as_before_the_import(project: BashProject) -> None:
+    twin = json.loads(project.run_bash(". ./start.sh"))
+    assert twin == EXPECTED
+    project.run_import()
+    assert project.start_through("run") == twin
+
+
+def test_every_kind_of_run_keeps_the_values(project: BashProject) -> None:
+    project.run_import()
+    assert project.start_through("run", "--", project.wine.launcher, "run") == EXPECTED
+    assert project.start_through("run", "--mask")["BASE_PATH"] == "/api"
+    assert project.start_through("run", "--no-inherit")["AWS_SECRET_ACCESS_KEY"] == KEY
+    assert project.start_through("run", **{EXCLUSIONS: "*"}) == VALUES | OWN
+    Path("more.env").write_text("BASE_PATH=/v2\n")
+    assert project.start_through("run", "--env-file", "more.env")["BASE_PATH"] == "/v2"
+    assert project.fw("allow").status == 0
+    behind_broker = project.start_through("agent", "run", "--give", "AWS_SECRET_ACCESS_KEY")
+    assert (behind_broker["AWS_SECRET_ACCESS_KEY"], behind_broker["BASE_PATH"]) == (KEY, "/api")
+
+
+@pytest.mark.parametrize(
+    "loading", ["import factorywager as fw; fw.load()", "from factorywager.contrib.dotenv import *; load_dotenv()"]
+)
+def test_a_script_that_python_starts_keeps_loaded_values(project: BashProject, loading: str) -> None:
+    project.run_import()
+    code = f"{loading}\nimport subprocess\nsubprocess.run([{project.bash!r}, 'start.sh'])"
+    done = project.wine.run(project.script(code), env=project.env)
+    assert json.loads(done.out) == EXPECTED, done
+
+
+def test_exports_keep_the_values(project: BashProject) -> None:
+    project.run_import()
+    assert project.start_after(project.fw("export", "--secrets").out) == EXPECTED
+    assert project.fw("export", "--secrets", "--format", "github", "-o", "github.env").status == 0
+    lines = Path("github.env").read_text().splitlines()  # NAME<<DELIMITER, the value, DELIMITER
+    variables = {head.partition("<<")[0]: value for head, value in zip(lines[::3], lines[1::3], strict=True)}
+    assert json.loads(project.run_bash(". ./start.sh", **variables)) == EXPECTED
+
+
+def test_export_keeps_a_value_that_was_never_imported(project: BashProject) -> None:
+    Path(".env").unlink()
+    project.declare("[secrets.AWS_SECRET_ACCESS_KEY]\n", AWS_SECRET_ACCESS_KEY=KEY)
+    assert project.start_after(project.fw("export", "--secrets").out)["AWS_SECRET_ACCESS_KEY"] == KEY
+
+
+def test_the_hook_loads_and_unloads_the_values(project: BashProject) -> None:
+    project.run_import()
+    assert project.fw("allow", "--shell").status == 0
+    update = f"exec '{project.wine.launcher}' hook bash --update"
+    assert project.start_after(project.run_bash(update)) == EXPECTED
+    Path("leave.sh").write_bytes(project.run_bash(f". ./code.sh; cd ..; {update}"))
+    left = project.run_bash(f'. ./code.sh; . ./leave.sh; echo "${EXCLUSIONS},$AWS_SECRET_ACCESS_KEY,$BASE_PATH"')
+    assert left == b"MINE,,\n"
+
+
+def test_set_warns_of_an_argument_that_was_converted(project: BashProject) -> None:
+    def store(value: str) -> str:
+        script = f"exec '{project.wine.launcher}' set key --yes {value}"
+        return project.wine.run([project.bash, "-c", script], env=project.env | {"MSYSTEM": "MINGW64"}).err
+
+    assert "Git Bash" in store(KEY)
+    assert "Git Bash" not in store(KEY[1:])
