@@ -298,14 +298,15 @@ class Migrator:
             yield from undo(context, self._writer, journal, journals, force=force, keep_shared=keep_shared)
         )
 
-    def clean_up(self, selector: MigrationSelector, cleanup: Cleanup, progress: OnProgress) -> Flow[None]:
+    def clean_up(self, selector: MigrationSelector, cleanup: Cleanup, progress: OnProgress) -> Flow[list[UndoneItem]]:
         """Carry out a plan from `plan_cleanup` for the latest of these migrations."""
         from .leaving.cleanup import clean_up
 
         journals = selector.update_moved_paths((yield from self.acquire_lock()))
         journal = selector.require(journals, _NOTHING_TO_UNDO)[-1]
         assert self._writer is not None  # it has a journal
-        yield from clean_up(self._make_context(progress, MigrationProgress()), self._writer, journal, journals, cleanup)
+        context = self._make_context(progress, MigrationProgress())
+        return (yield from clean_up(context, self._writer, journal, journals, cleanup))
 
     def forget(
         self, selector: MigrationSelector = ANY_MIGRATION, *, force: bool = False

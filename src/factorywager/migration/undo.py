@@ -36,7 +36,7 @@ from .attachments import is_copied_folder, save_move
 from .checkout import find_worktree_users
 from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
 from .transaction import MigrationContext, MigrationPhase
-from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, undo_entries
+from .undo_entries import DryRunState, EntryVerdict, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
 from .undo_manifests import undo_manifests
 
 
@@ -112,10 +112,11 @@ def undo(
     )
     if keep_shared:
         verdicts = yield from keep_shared_entries(context, writer.reader, journal, verdicts)
-    yield from undo_entries(context, writer, journal, verdicts)
+    undeleted = yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
-    return [*restore_plan.list_undone_items(), *manifest_items, *(one.item for one in verdicts)]
+    entry_items = mark_undeleted([verdict.item for verdict in verdicts], undeleted)
+    return [*restore_plan.list_undone_items(), *manifest_items, *entry_items]
 
 
 def dry_run_undo(

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from typing import Literal, NamedTuple, TypeAlias
 
+from ..errors import AccessDeniedError, warn
 from ..flow import Flow
 from ..flow.progress import Progress
 from ..model import Ref, Secret
@@ -16,6 +17,8 @@ from ..records.journal import Journal
 from ..records.reader import JournalReader
 from ..records.writer import JournalWriter
 from ..stores.abilities import RevisesMany
+from ..stores.keychain.translate import NOT_THE_OWNER
+from ..stores.keychain.translate import STORE as KEYCHAIN
 from ..stores.store import Options
 from .attachments import save_move
 from .transaction import MigrationContext, MigrationPhase
@@ -192,8 +195,8 @@ def undo_entries(
     writer: JournalWriter[FileRecord],
     journal: Journal[FileRecord],
     verdicts: Sequence[EntryVerdict],
-) -> Flow[None]:
-    """Remove or restore the entries as these verdicts say."""
+) -> Flow[list[str]]:
+    """Remove or restore the entries as these verdicts say; returns those that the Keychain did not let us remove."""
     service, entries = journal.items[0].service, index_entries(journal)
     previous_values = yield from _read_previous_values(writer.reader, journal, entries)
     inherited: dict[tuple[str, int], tuple[_EntryClaim, dict[str, EntryRecord]]] = {}  # by the heir's file
@@ -226,12 +229,38 @@ def undo_entries(
         yield from context.operations.set_many(service, values, Options(date))
     removed = [verdict.name for verdict in verdicts if verdict.outcome == "removed"]
     size = max(len(removed), 1) if is_one_file else _BATCH_SIZE
+    undeleted: list[str] = []
     for at in range(0, len(removed), size):
         batch = removed[at : at + size]
-        yield from context.operations.delete_many(service, batch)
+        undeleted += yield from _delete_entries(context, service, batch)
         for _ in batch:
             done += 1
             context.progress(Progress(MigrationPhase.REVERTING, done, len(verdicts)))
+    return undeleted
+
+
+def _delete_entries(context: MigrationContext, service: str, names: Sequence[str]) -> Flow[list[str]]:
+    """Delete entries; returns, with a warning, those that another application owns, such as Python before an update."""
+    if context.operations.name != KEYCHAIN:
+        yield from context.operations.delete_many(service, names)
+        return []
+    undeleted = []
+    for name in names:
+        try:
+            yield from context.operations.delete_many(service, [name])
+        except AccessDeniedError as error:
+            if error.native != NOT_THE_OWNER:
+                raise
+            warn(f"{name} is still in the Keychain, because another application created it; {error.hint}", UserWarning)
+            undeleted.append(name)
+    return undeleted
+
+
+def mark_undeleted(items: Sequence[UndoneItem], undeleted: Collection[str]) -> list[UndoneItem]:
+    """Return the planned outcomes, corrected with the result of `undo_entries`."""
+    return [
+        item._replace(outcome="kept") if item.what == "entry" and item.name in undeleted else item for item in items
+    ]
 
 
 def _find_claims(journal: Journal[FileRecord], journals: Sequence[Journal[FileRecord]]) -> dict[str, list[_EntryClaim]]:

@@ -129,6 +129,19 @@ def test_the_advice_leaves_one_dialog_for_each_update(mac):
     assert "security delete-generic-password" in mac.run(f"{MOVE} --undo", status=12).stderr
 
 
+@pytest.mark.parametrize("undo", ["fw import --undo", "fw import --undo --all"])
+def test_undo_finishes_and_names_the_items_that_are_left(mac, undo):
+    mac.set(identity="updated")
+    done = mac.run(undo)
+    assert (mac.home / "shop/.env").read_text() == "".join(f"{name}={value}\n" for name, value in VALUES.items())
+    assert "Undid the import" in done.stdout
+    assert "Removed" not in done.stdout
+    named = re.findall(r"`security delete-generic-password -s local.shop -a (\S+)`", done.stderr)
+    assert sorted(named) == sorted(mac.list_keychain("local.shop")) != []
+    mac.run("fw import")
+    mac.check_run()
+
+
 def test_other_secrets_stay_where_bun_reads_them(mac):
     mac.run("fw set before --service com.example.bun", "made-up-1")
     mac.run("fw set shared", "made-up-2", folder=".")

@@ -181,7 +181,7 @@ def test_only_the_program_that_made_an_entry_deletes_it(keychain: KeychainDouble
     keychain.become("another-program")
     with pytest.raises(AccessDeniedError, match="code: -25244") as caught:
         secrets.delete(SERVICE, "token")
-    assert "security delete-generic-password" in (caught.value.hint or "")
+    assert f"`security delete-generic-password -s {SERVICE} -a token`" in (caught.value.hint or "")
     keychain.become(OURSELVES)
     assert secrets.get(SERVICE, "token") == "one"
 

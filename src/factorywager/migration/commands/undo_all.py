@@ -107,9 +107,10 @@ def _carry_out(
         report.writes.append(write)
     with line.make_step_progress(session.output) as progress:
         for journal in scope.chosen:
+            items = cleanup.items[journal.identity]
             if not dry_run:
-                session.run(scope.migrations.clean_up(scope.select(journal), cleanup, progress))
-            report.add_undone(journal, [*_list_restored(journal, writes), *cleanup.items[journal.identity]])
+                items = session.run(scope.migrations.clean_up(scope.select(journal), cleanup, progress))
+            report.add_undone(journal, [*_list_restored(journal, writes), *items])
 
 
 def _list_restored(journal: Journal[FileRecord], writes: Sequence[WriteBack]) -> list[UndoneItem]:

@@ -11,7 +11,7 @@ from ...project.migrated import file_records
 from ...system.git import read_committed_file
 from ..attachments import save_move
 from ..undo import keep_shared_entries
-from ..undo_entries import DryRunState, UndoneItem, decide_verdicts, undo_entries
+from ..undo_entries import DryRunState, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
 from ..undo_manifests import undo_manifests
 
 if TYPE_CHECKING:
@@ -83,8 +83,8 @@ def clean_up(
     journal: Journal[FileRecord],
     journals: Sequence[Journal[FileRecord]],
     cleanup: Cleanup,
-) -> Flow[None]:
-    """Carry out the plan for one journal, and drop it. Each step can be repeated."""
+) -> Flow[list[UndoneItem]]:
+    """Carry out the plan for one journal, drop it, and return the outcomes. Each step can be repeated."""
     service = journal.items[0].service
     yield from save_move(writer, journal)
     yield from undo_manifests(context, writer.reader, journal, journals, writer, keep=cleanup.keeps_manifests)
@@ -93,8 +93,9 @@ def clean_up(
         is_as_imported = verdict.outcome in ("restored", "removed")  # another process may have changed it by now
         is_removed = is_as_imported and Ref(service, verdict.name) in cleanup.removed
         verdicts.append(verdict._replace(outcome="removed" if is_removed else "kept"))
-    yield from undo_entries(context, writer, journal, verdicts)
+    undeleted = yield from undo_entries(context, writer, journal, verdicts)
     yield from writer.drop(journal)
+    return mark_undeleted(cleanup.items[journal.identity], undeleted)
 
 
 def _is_committed(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import DeadlineError, HistoryWarning, warn
+from ...errors import AccessDeniedError, DeadlineError, HistoryWarning, warn
 from ...flow import Abandonable, Flow
 from ...flow.request import wait_for_dialog
 from ...model import Info, Ref, Secret
@@ -13,7 +13,7 @@ from ..abilities import Diagnosis
 from ..store import Option, Options, Terms
 from . import frameworks
 from .items import KeychainItems
-from .translate import STORE
+from .translate import NOT_THE_OWNER, STORE, format_delete_command
 
 if TYPE_CHECKING:
     from .frameworks import Frameworks
@@ -69,7 +69,12 @@ class KeychainStore:
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
         """Delete the entry from every keychain: none may be found again."""
-        deleted = yield from self._run_with_items(lambda items: items.delete(ref), terms)
+        try:
+            deleted = yield from self._run_with_items(lambda items: items.delete(ref), terms)
+        except AccessDeniedError as error:
+            if error.native == NOT_THE_OWNER:
+                error.hint = f"{error.hint}, or run `{format_delete_command(ref)}`"
+            raise
         if len(deleted) > 1:
             where = " and ".join(deleted)
             warn(

@@ -25,6 +25,7 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
+from ...model import Ref
 
 STORE: Final = "keychain"
 
@@ -33,6 +34,7 @@ SUCCESS: Final = 0
 DUPLICATE_ITEM: Final = -25299
 ITEM_NOT_FOUND: Final = -25300
 NO_DEFAULT_KEYCHAIN: Final = -25307
+NOT_THE_OWNER: Final = -25244
 READ_ONLY: Final = (-61, -25292)
 _AUTH_FAILED: Final = -25293
 
@@ -53,7 +55,7 @@ _SEALED_VAULT_HINT = (
     "run `fw store init --mode sealed --move-projects`, so that your projects need only one Keychain item"
 )
 _USE_VAULT_HINT = "use the vault (`--store vault`), which has no such limit"
-_DELETE_HINT = "delete it in Keychain Access, or run `security delete-generic-password -s SERVICE -a NAME`"
+_DELETE_HINT = "delete it in Keychain Access"
 _REPORT_BUG_HINT = "please report this as a bug, and include the output of `fw doctor`"
 _REPAIR_HINT = "check the keychain in Keychain Access, and restore it from a backup if it is damaged"
 _CREATE_KEYCHAIN_HINT = (
@@ -89,7 +91,7 @@ ERROR_SPECS: Final[dict[int, ErrorSpec]] = {
     -25292: ErrorSpec(AccessDeniedError, "the keychain is read-only", _CHOOSE_WRITABLE_HINT),
     -25243: ErrorSpec(AccessDeniedError, "the Keychain denied access to this secret", _ALWAYS_ALLOW_HINT),
     # SecItemDelete; nothing else here changes who owns an entry
-    -25244: ErrorSpec(
+    NOT_THE_OWNER: ErrorSpec(
         AccessDeniedError, "only the application that created this Keychain item can delete it", _DELETE_HINT
     ),
     -25317: ErrorSpec(AccessDeniedError, "this Keychain item cannot be modified", _ALWAYS_ALLOW_HINT),
@@ -167,6 +169,13 @@ def translate(status: int, text: str = "", *, silent: bool = False) -> StoreErro
     if status in _TEMPORARY_STATUSES and isinstance(error, UnavailableError):
         error.absent = False
     return error
+
+
+def format_delete_command(ref: Ref) -> str:
+    """Return the command that deletes an item, whichever application created it."""
+    from ...model.shell import quote_argument
+
+    return f"security delete-generic-password -s {quote_argument(ref.service)} -a {quote_argument(ref.name)}"
 
 
 def check_status(status: int) -> None:
