@@ -12,12 +12,16 @@ from ..system.files.descriptor import FileErrors
 from ..system.files.exchange import FileDraft
 from ..system.files.reading import stat_file
 
+_ACCESS_HINT: Final = (
+    "close any program that has the file open, check that you can write to it, and run the same command again"
+    if os.name == "nt"  # which reports an open file as a missing permission
+    else "check that you can write to the file and its directory, and that you belong to the file's group"
+)
 _FAILURES: Final = FileErrors(
     hints={
         **CREDENTIALS_FILE.errors.hints,
-        AccessDeniedError: "check that you can write to the file and its directory, and that you belong to the file's "
-        "group; the file was not changed",
         ConflictError: "check the file, then run the same command again",
+        AccessDeniedError: f"{_ACCESS_HINT}; the file was not changed",
         StorageFullError: "free some disk space and try again; the file was not changed",
     }
 )
