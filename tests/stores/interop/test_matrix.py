@@ -129,7 +129,8 @@ def test_the_other_daemons(
 def wine(tmp_path: Path) -> Iterator[Wine]:
     wine = Wine(tmp_path).start()
     yield wine
-    wine.stop()
+    if not wine.note_crash():  # the credentials are in its server's memory, so the test then runs again
+        wine.stop()
 
 
 @pytest.mark.long
