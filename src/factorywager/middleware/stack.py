@@ -283,10 +283,15 @@ class NewProjectMiddleware:
         self._is_project = is_project
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
-        store, service = (yield from context.get_store()), operation.service
-        if hasattr(store, "claim_service") and service is not None and not operation.caller.rehearsing:
-            yield from store.claim_service(service, self._is_project, context.terms)
+        store = yield from context.get_store()
+        if operation.service is not None:
+            yield from self.claim_service(store, operation.service, context.terms, dry_run=operation.caller.rehearsing)
         return (yield from call_next())
+
+    def claim_service(self, store: Store, service: str, terms: Terms, *, dry_run: bool) -> Flow[None]:
+        """See `SplitKeyring.claim_service`; does nothing in any other store."""
+        if hasattr(store, "claim_service"):
+            yield from store.claim_service(service, self._is_project, terms, dry_run=dry_run)
 
 
 class GuardedMiddleware:

@@ -12,6 +12,7 @@ from ..middleware.stack import (
     GuardedMiddleware,
     Middleware,
     MiddlewareStack,
+    NewProjectMiddleware,
     ProtectionMiddleware,
     ReservedServiceMiddleware,
     Unlocker,
@@ -24,6 +25,7 @@ from ..stores.store import Store, Terms
 if TYPE_CHECKING:
     from typing import Self
 
+    from ..flow import Flow
     from ..formats.age.keys import PrivateKey
     from ..middleware.cache import Cache
     from ..middleware.observers import Observer
@@ -125,6 +127,13 @@ class Operations(BaseOperations):
         self.cache = cache
         self.offline = offline
         self._init_args: dict[str, Any] = {"observers": observers, "links": links, "audit": audit, "history": history}
+
+    def plan_service(self, service: str) -> Flow[None]:
+        """Have the store check writes to a service against the place that its first write would select."""
+        terms = self.terms()
+        for link in self._init_args["links"]:
+            if isinstance(link, NewProjectMiddleware):
+                yield from link.claim_service((yield from self.serving(terms)), service, terms, dry_run=True)
 
     def on(self, store: Store | StoreChoice) -> Self:
         """Return operations on another store with the same settings, middleware and observers, but no cache."""

@@ -47,6 +47,9 @@ def require_within_limits(
     """
     store = yield from operations.serving(operations.terms())
     rejected: dict[str, FactoryWagerError] = {}
+    entries = list(entries)
+    for service in dict.fromkeys(entry.ref.service for entry in entries):
+        yield from operations.plan_service(service)
     for label, ref, value in entries:
         yield from operations.reject_new_long_names(ref.service, [ref.name])
         try:

@@ -20,6 +20,7 @@ from ..model import Ref, Secret
 from ..model.ref import DEMO_SERVICE, HELPERS_SERVICE, is_reserved
 from ..model.secret import is_protected
 from ..model.standard_names import SERVICE
+from .limits import check_limits
 from .store import Options, Store, Terms
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from .vault.store import VaultStore
 
 # Capabilities are detected by attribute, so `SplitKeyring` has each only if the keyring does. It has no `stamps`.
-_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "longest_value", "check_limits", "reach")
+_DELEGATED_ATTRIBUTES: Final = ("options", "lasting", "text_only", "reach")
 _FOREIGN_ENTRY_METHODS: Final = ("list_foreign", "get_foreign", "delete_foreign")
 _ROUTED_METHODS: Final = (
     "create",
@@ -63,6 +64,7 @@ class SplitKeyring:
         self.keyring: Any = keyring
         self.directory = directory
         self._open_vault = open_vault
+        self._planned_services: set[str] = set()
         vars(self).update(
             {
                 name: getattr(keyring, name)
@@ -101,11 +103,22 @@ class SplitKeyring:
         else:
             remove(self._locate_mark(service))
 
-    def claim_service(self, service: str, is_project: Callable[[str], bool], terms: Terms) -> Flow[None]:
-        """Use the vault for a service that has no entries yet, if it is a project's."""
+    def claim_service(
+        self, service: str, is_project: Callable[[str], bool], terms: Terms, *, dry_run: bool = False
+    ) -> Flow[None]:
+        """Use the vault for a service that has no entries yet, if it is a project's.
+
+        Args:
+            dry_run: do not switch the service, but check its writes as if it were switched.
+        """
+        self._planned_services.discard(service)
         if self.is_moved(service) or not (can_move(service) and os.path.isdir(self.directory) and is_project(service)):
             return
-        if not ((yield from self.keyring.list(service, terms)) or (yield from self.vault.list(service, terms))):
+        if (yield from self.keyring.list(service, terms)) or (yield from self.vault.list(service, terms)):
+            return
+        if dry_run:
+            self._planned_services.add(service)
+        else:
             self.switch(service, to_vault=True)
 
     def _locate_mark(self, service: str) -> str:
@@ -113,6 +126,9 @@ class SplitKeyring:
 
     def _select_store(self, service: str) -> Any:
         return self.vault if self.is_moved(service) else self.keyring
+
+    def _select_planned_store(self, service: str) -> Any:
+        return self.vault if service in self._planned_services else self._select_store(service)
 
     # --- reading ------------------------------------------------------------------------------
 
@@ -186,8 +202,11 @@ class SplitKeyring:
     def _delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Any:
         return self._select_store(service).delete_many(service, names, terms)
 
+    def check_limits(self, ref: Ref, value: Secret) -> None:
+        check_limits(self._select_planned_store(ref.service), ref, value)
+
     def _check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Any:
-        return self._select_store(service).check_writable(service, values, terms)
+        return self._select_planned_store(service).check_writable(service, values, terms)
 
     def _write_to_vault(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Add no version to the vault's own history: `protect` and `purge` clean only the keyring's."""

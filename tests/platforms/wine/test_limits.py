@@ -13,6 +13,8 @@ from harness.platforms.wine import Done, Wine
 
 pytestmark = pytest.mark.long
 
+MOVE = "store init --move-projects"
+
 _IN_FOLDER = "import os, sys; os.chdir(sys.argv.pop(1)); from factorywager.cli.main import program; program()"
 
 
@@ -71,6 +73,45 @@ def test_the_sealed_vault_works(project: Project, key: str) -> None:
     assert done.status == 0, done
     assert "PRIVATE KEY" not in project.file.read_text()
     assert project.run("get", "-n", "JWT_PRIVATE_KEY", "--store", "vault").out == key.encode()
+
+
+def test_the_advice_lifts_the_limit(project: Project, key: str) -> None:
+    assert f"`factorywager {MOVE}`" in project.run("import").err
+    assert project.run(*MOVE.split(), "--yes").status == 0
+    for words in (("import", "--dry-run"), ("import",)):
+        done = project.run(*words)
+        assert done.status == 0, done
+    assert project.run("get", "-n", "JWT_PRIVATE_KEY").out == key.encode()
+    back = project.run(*MOVE.split(), "--undo", "--yes")
+    assert (back.status, "stays in the vault" in back.err) == (15, True), back
+    assert project.run("import", "--undo").status == 0
+    assert key in project.file.read_text()
+
+
+def test_a_project_in_the_vault_is_found_after_the_advice(project: Project, key: str) -> None:
+    assert project.run("set", "other", "--service", "com.example.other", stdin=b"made-up").status == 0
+    assert project.run("store", "init", "--mode", "sealed").status == 0
+    assert project.run("import", "--store", "vault").status == 0
+    assert f"`factorywager {MOVE}`" in project.run("run", "--", "cmd", "/c", "exit").err
+    assert f"`factorywager {MOVE}`" in " ".join(project.run("doctor").out.decode().split())
+    assert project.run(*MOVE.split(), "--yes").status == 0
+    assert project.run("get", "-n", "JWT_PRIVATE_KEY").out == key.encode()
+
+
+def test_team_pull_leaves_the_value_in_the_team_file(project: Project, key: str) -> None:
+    project.file.unlink()
+    (project.folder / "factorywager.toml").write_text('[project]\nname = "com.example.large"\n[secrets.KEY]\n')
+    for line in ("team init alice", "set KEY --store team", "allow"):
+        done = project.run(*line.split(), stdin=key.encode() + b"\n")
+        assert done.status == 0, done
+    done = project.run("team", "pull")
+    assert (done.status, "stays in factorywager.team" in done.err) == (0, True), done
+    assert project.run("get", "-n", "KEY").out == key.encode()
+    done = project.run("team", "pull", "KEY")
+    assert (done.status, f"`factorywager {MOVE}`" in done.err) == (15, True), done
+    assert project.run(*MOVE.split(), "--yes").status == 0
+    done = project.run("team", "pull", "KEY")
+    assert done.status == 0, done
 
 
 def test_a_long_name_is_rejected_before_anything_is_stored(project: Project) -> None:

@@ -7,6 +7,7 @@ import secrets
 import sys
 import time
 import warnings
+from collections.abc import Iterable
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
@@ -22,7 +23,9 @@ from ...model.settings import FORWARDED_STORE, PREFIX, SETTINGS, Origin, Setting
 from ...model.shell import chain_commands, quote_argument
 from ...model.suggestions import suggest_name
 from ...operations import Operations
+from ...project.folder_services import list_folder_services
 from ...stores.abilities import Diagnoses, Diagnosis
+from ...stores.credential_manager.translate import STORE as CREDENTIAL_MANAGER
 from ...stores.default_store import VAULT, format_default_command, is_default_remembered
 from ...stores.host_environment import detect_host_environments
 from ...stores.provider import AUTO, is_supported, is_system_keyring
@@ -384,6 +387,11 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
         if is_stable
         else "commands that cannot reach the keyring use the vault"
     )
+    if (
+        is_stable and keyring == CREDENTIAL_MANAGER and _has_project_secrets(in_vault or ())
+    ):  # they may be too long for it
+        hint = "to use the vault for your projects without naming it, run `fw store init --move-projects`"
+        return [Diagnosis("note", "two stores", detail, hint)]
     backup = quote_argument(os.path.join(default_vault_directory(settings), "merge.age"))
     steps = (
         f"fw store backup --store vault --force {backup}",
@@ -392,6 +400,11 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
     )
     hint = f"to copy the vault's secrets to the keyring and always use that, run `{chain_commands(*steps)}`"
     return [Diagnosis("note", "two stores", detail, hint)]
+
+
+def _has_project_secrets(entries: Iterable[tuple[str, str]]) -> bool:
+    projects = {service for _, service in list_folder_services()}
+    return any(service in projects for service, _ in entries)
 
 
 def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:

@@ -25,7 +25,7 @@ from ...operations.limits import PlannedEntry, require_within_limits
 from ...records.fingerprints import Fingerprints
 from ...stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, RevisesMany, revised
 from ...stores.fields import ANY_OWNER
-from ...stores.provider import is_user_store
+from ...stores.provider import is_system_keyring, is_user_store
 from ...stores.remote import LooksUpRevision, request_each
 from ...stores.spelling import ignores_case, prefers_variables
 from ...stores.store import Terms
@@ -193,7 +193,8 @@ class SyncSide:
 
     def check_limits(self, name: str, value: Secret) -> Flow[None]:
         """Raise the error for a name or value that its store cannot hold."""
-        return require_within_limits(self.operations, [PlannedEntry(name, self.ref(name), value)], _advise, outcome="")
+        advise = None if is_system_keyring(self.operations.name) else _advise  # a keyring's own hint names the vault
+        return require_within_limits(self.operations, [PlannedEntry(name, self.ref(name), value)], advise, outcome="")
 
     def change(self, name: str, value: Secret | None, state: SideState) -> Flow[SideState]:
         """Write a copy of a value, or delete the entry, if it is still in a known state.

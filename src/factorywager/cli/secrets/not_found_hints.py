@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from ...errors import FactoryWagerError
@@ -13,6 +13,8 @@ from ...model.paths import identify_path
 from ...model.ref import format_ref_arguments, variable_to_entry_name
 from ...model.settings import DEFAULT_SERVICE
 from ...project.location import get_current_directory
+from ...stores.default_store import VAULT
+from ...stores.registry import list_other_local_stores
 from .naming import LOCAL_STORES, open_for_hints
 
 if TYPE_CHECKING:
@@ -47,6 +49,22 @@ def improve_not_found_hint(session: Session, error: NotFoundError) -> None:
     ) is not None:
         entry = format_ref_arguments(Ref(foreign.service, foreign.name))
         error.hint = f"{foreign.writer} has an entry with this name; run `fw secret adopt {entry}` to copy it"
+
+
+def mention_project_in_vault(session: Session, error: NotFoundError) -> None:
+    """Change the hint if the project was imported with ``--store vault``, and the keyring has none of its secrets."""
+    if session.settings.named_store is not None or session.shared_service is None:
+        return
+    with suppress(FactoryWagerError):
+        if VAULT not in list_other_local_stores(session.store):
+            return
+        with closing(session.open_store(VAULT)) as vault:
+            in_vault = session.run(vault.unprompted().list(session.service))
+        if in_vault and not session.run(open_for_hints(session).list(session.service)):
+            error.hint = (
+                "this project's secrets are in the vault; add `--store vault`, or run `fw store init --move-projects` "
+                "to use it for all projects"
+            )
 
 
 def find_legacy_service(session: Session) -> str | None:

@@ -10,7 +10,14 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Any
 
-from ...errors import AccessDeniedError, ConflictError, InteractionNotAllowedError, NotFoundError, PlatformError
+from ...errors import (
+    AccessDeniedError,
+    ConflictError,
+    InteractionNotAllowedError,
+    NotFoundError,
+    PlatformError,
+    TooLongError,
+)
 from ...flow import Flow
 from ...middleware.history.store import HistoryStore
 from ...model import Info, Ref, Secret
@@ -19,6 +26,8 @@ from ...model.shell import quote_argument
 from ...operations import Operations
 from ...stores.abilities import Former
 from ...stores.full_entry import FullEntry
+from ...stores.keychain.translate import format_delete_command
+from ...stores.limits import check_limits
 from ...stores.split import SplitKeyring
 from ...stores.store import Options
 
@@ -104,6 +113,7 @@ class ProjectMove:
                 full_entries, lambda old, new: new if old is None else None, self._terms()
             )
         else:  # a keyring dates each write itself, so its history has to keep the real dates
+            self._check_keyring_limits(values)
             with closing(HistoryStore(self._store, keeps_versions=False)) as history_store:
                 dated = yield from self._list(history_store, service)
             with closing(HistoryStore(self._target, keeps_versions=False)) as target:
@@ -114,6 +124,16 @@ class ProjectMove:
         for ref, value in values.items():
             if not (yield from self._has(self._target, ref, value)):
                 raise PlatformError(f"the copy of {ref} differs from the original, so {service} was not moved")
+
+    def _check_keyring_limits(self, values: Mapping[Ref, Secret]) -> None:
+        for ref, value in values.items():
+            try:
+                check_limits(self._target, ref, value)
+            except TooLongError as error:
+                raise TooLongError(
+                    f"{ref.service} stays in the vault, because the keyring cannot hold {ref.name}: {error.message}",
+                    hint="leave it there, or delete that secret and try again",
+                ) from None
 
     def _delete_originals(self, service: str, values: Mapping[Ref, Secret], infos: Mapping[Ref, Info]) -> Flow[None]:
         """Delete each original that is unchanged, and whose value the target has."""
@@ -136,5 +156,5 @@ def describe_deletion(store: str, ref: Ref) -> str:
     if store == "vault":
         return f"run `fw delete --store vault --service {service} {name}`"
     if store == "keychain":
-        return f"run `security delete-generic-password -s {service} -a {name}`"
+        return f"run `{format_delete_command(ref)}`"
     return "delete it in your keyring's app"

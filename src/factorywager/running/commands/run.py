@@ -28,7 +28,7 @@ import sys
 
 from ...cli.results import Result
 from ...cli.session import Session
-from ...errors import ArgumentValueError, PlatformError
+from ...errors import ArgumentValueError, NotFoundError, PlatformError
 from ...model.settings import BROKER_ENV, has_broker_address
 from ..environment import may_be_filtered_by_agent, read_own_environment
 from ..execution import execute_plan
@@ -77,6 +77,11 @@ def run(session: Session, options: Options) -> Result[None]:
             plan = plan_run(resources)
         _print_plan_warnings(session, plan)
         return Result(status=execute_plan(plan, resources))
+    except NotFoundError as error:
+        from ...cli.secrets.not_found_hints import mention_project_in_vault
+
+        mention_project_in_vault(session, error)
+        raise
     finally:
         resources.close()
 

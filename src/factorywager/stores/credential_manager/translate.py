@@ -25,8 +25,8 @@ STORE: Final = "credential-manager"
 NOT_FOUND: Final = 1168  # ERROR_NOT_FOUND: there is no such credential, which is a result and not a failure
 
 USE_VAULT_HINT: Final = (
-    "use the vault, which has no such limit: create it with `fw store init --mode sealed`, then "
-    "select it (FACTORYWAGER_STORE=vault)"
+    "use the vault, which has no such limit: run `fw store init --move-projects` to keep your projects' secrets "
+    "there, or select it for any other secret (FACTORYWAGER_STORE=vault)"
 )
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name, remaining
 from ....cli.project import current
 from ....cli.results import Result, Table
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
 from ....model.paths import format_path
 from ....model.plurals import format_count
 from ....model.ref import describe_store, variable_to_entry_name
@@ -20,6 +20,7 @@ from ....project.trust import Trust
 from ....stores.team import storage
 from ....stores.team.file import STORE, TEAM_FILE_NAME
 from ..one_way import Transfer
+from ..side import ABSENT
 from ..syncer import Syncer
 from .common import confirm_changes
 from .team_plan import PlannedSecret, TeamPlanner
@@ -27,6 +28,8 @@ from .team_plan import PlannedSecret, TeamPlanner
 if TYPE_CHECKING:
     from ....cli.session import Session
     from .documents import TeamTransferred
+
+_STAYS_IN_TEAM_FILE: Final = f"it is too long for your store, so it stays in {TEAM_FILE_NAME}, where `fw run` reads it"
 
 
 class TransferOptions(ProjectOptions, DryRunOptions):
@@ -63,13 +66,14 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
     for each in skipped:
         session.output.warning(f"skipped {each.pair.name}: {each.reason}")
     is_undecided = any(each.verdict in ("conflict", "unreadable", "ambiguous") for each in skipped)
+    has_problems = any(problem != _STAYS_IN_TEAM_FILE for problem in problems.values())
     rows = [(each.pair.name, each.verdict) for each in done]
     notes = [*_summarize(session, transfer, len(done), target, planner.undeclared, skips=bool(skipped))]
     return Result(
         lambda: _build_document(session, secrets),
         table=Table(("NAME", "CHANGE"), rows) if rows and not asks else None,
         note=notes,
-        status=EXIT_NEEDS_ATTENTION if problems or is_undecided or (skipped and transfer.is_named) else 0,
+        status=EXIT_NEEDS_ATTENTION if has_problems or is_undecided or (skipped and transfer.is_named) else 0,
         failure=next(iter(failures), None),
     )
 
@@ -148,9 +152,18 @@ def _apply_service(
     reasons = {each.name: each.held for each in plan.changes} | {name: error.message for name, error in failed.items()}
     written = {each.name for each in done}
     for each in writes:
-        if each.change.name not in written:
+        error = failed.get(each.change.name)
+        if isinstance(error, TooLongError) and _is_read_from_team(transfer, each):
+            del failed[each.change.name]
+            problems[each.pair.name] = _STAYS_IN_TEAM_FILE
+        elif each.change.name not in written:
             problems[each.pair.name] = reasons.get(each.change.name) or "it was not written; run the command again"
     return [*([failure] if failure else []), *failed.values()]
+
+
+def _is_read_from_team(transfer: Transfer, secret: PlannedSecret) -> bool:
+    """Whether a pull may leave a secret out: the user has not asked for it by name, and has no copy that hides it."""
+    return not (transfer.is_push or transfer.is_named) and secret.change.here == ABSENT
 
 
 def _summarize(
