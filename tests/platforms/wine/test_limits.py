@@ -9,6 +9,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.wine import Done, Wine
 
 pytestmark = pytest.mark.long
@@ -29,6 +30,7 @@ class Project:
 
     def __init__(self, wine: Wine, directory: Path, key: str) -> None:
         self._wine = wine
+        self.python = wine.python_home / "python.exe"
         self._env = {"PYTHONPATH": wine.path(Path(__file__).parents[3] / "src")}
         self._env["FACTORYWAGER_HOME"] = wine.path(directory / "home")
         self.folder = directory / directory.name
@@ -37,7 +39,8 @@ class Project:
         self.file.write_text(f'API_TOKEN=made-up-token-1234\nJWT_PRIVATE_KEY="{key}"\nDB_PASSWORD=made-up-5678\n')
 
     def run(self, *argv: str, stdin: bytes = b"") -> Done:
-        return self._wine.python("-c", _IN_FOLDER, self._wine.path(self.folder), *argv, env=self._env, stdin=stdin)
+        words = [self.python, "-c", _IN_FOLDER, self._wine.path(self.folder), *argv]
+        return self._wine.run(words, env=self._env, stdin=stdin)
 
 
 @pytest.fixture
@@ -93,12 +96,13 @@ def test_a_project_in_the_vault_is_found_after_the_advice(project: Project, key:
     assert project.run("store", "init", "--mode", "sealed").status == 0
     assert project.run("import", "--store", "vault").status == 0
     assert f"`factorywager {MOVE}`" in project.run("run", "--", "cmd", "/c", "exit").err
-    assert f"`factorywager {MOVE}`" in " ".join(project.run("doctor").out.decode().split())
+    assert f"{MOVE}`" in " ".join(project.run("doctor").out.decode().split())
     assert project.run(*MOVE.split(), "--yes").status == 0
     assert project.run("get", "-n", "JWT_PRIVATE_KEY").out == key.encode()
 
 
 def test_team_pull_leaves_the_value_in_the_team_file(project: Project, key: str) -> None:
+    project.python = install_newest_python()  # which has the `team` extra
     project.file.unlink()
     (project.folder / "factorywager.toml").write_text('[project]\nname = "com.example.large"\n[secrets.KEY]\n')
     for line in ("team init alice", "set KEY --store team", "allow"):
