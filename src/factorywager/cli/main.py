@@ -184,7 +184,7 @@ def _adapt_error(session: Session, error: FactoryWagerError) -> None:
 def _is_cwd_deleted() -> bool:
     """Whether the current directory was removed, which fails in too many places to be caught in each."""
     try:
-        os.getcwd()
+        os.getcwd()  # noqa: TID251
     except FileNotFoundError:
         return True
     return False

@@ -21,6 +21,7 @@ from ..errors import (
 )
 from ..flow import Deadline, blocking
 from ..model import Ref, Secret
+from ..model.paths import get_current_directory
 from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, describe_store, escape_text, is_reserved, validate_name
 from ..model.settings import SERVICE, Settings, is_behind_broker
 from .options import CommonOptions, ConfirmedOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
@@ -126,7 +127,7 @@ class Session(ABC):
         if not self.has_named_service:
             return self.in_project
         try:
-            previous, directory = "", os.getcwd()
+            previous, directory = "", get_current_directory()
         except OSError:  # it was deleted
             return False
         while directory != previous:

@@ -85,10 +85,7 @@ def _map_paths(paths: Sequence[str], old: str, new: str) -> dict[str, str]:
     """The new paths.  A file outside of the folder has moved with it only if it is gone from its old place."""
     move = {}
     for path in paths:
-        try:
-            target = os.path.normpath(os.path.join(new, make_relative_path(path, old)))
-        except ValueError:  # on another drive
-            continue
+        target = os.path.normpath(os.path.join(new, make_relative_path(path, old)))
         if is_within(path, old) or (os.path.lexists(target) and not os.path.lexists(path)):
             move[path] = target
     return move

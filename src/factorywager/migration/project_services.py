@@ -117,7 +117,9 @@ def _list_taken_services(folder: str) -> set[str]:
 def _identify_folder(folder: str) -> tuple[str, str]:
     """The place of a folder in its repository, which is the same in each work tree; else the folder itself."""
     top = find_worktree_root(folder)
-    return (folder, "") if top is None else (_find_repository(top) or top, make_relative_path(folder, top))
+    return (
+        (folder, "") if top is None else (identify_path(_find_repository(top) or top), make_relative_path(folder, top))
+    )
 
 
 def _slugify(name: str) -> str:

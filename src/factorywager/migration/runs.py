@@ -132,12 +132,4 @@ def belongs_to_folder(journal: Journal[FileRecord], folder: str) -> bool:
     )
 
 
-def get_real_cwd() -> str:
-    """The real path of the current directory; empty if it no longer exists."""
-    try:
-        return identify_path(os.getcwd())
-    except FileNotFoundError:
-        return ""
-
-
 ANY_MIGRATION = MigrationSelector()

@@ -24,6 +24,7 @@ from ..errors import ConflictError, PlatformError, StoreError
 from ..flow import Flow, Work
 from ..flow.progress import OnProgress, Progress
 from ..model import Ref, Secret
+from ..model.paths import get_current_directory
 from ..model.secret import is_protected
 from ..model.shell import quote_argument
 from ..operations import Operations, checked
@@ -36,7 +37,6 @@ from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
 from . import drafts
 from .attachments import PUBLIC_NAMES, build_file_records, encode_attachments, read_permissions
 from .plan import FileRewrite, MigrationPlan, MigrationStep
-from .runs import get_real_cwd
 
 if TYPE_CHECKING:
     from ..system.files.exchange import FileDraft
@@ -279,7 +279,7 @@ def _begin(
         previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
         attachments |= {file_records.get_previous_value_key(name): value for name, value in previous_values.items()}
     protected = _map_protected_attachments(plan, attachments)
-    if not file_records.names_imply_folder(files) and (folder := get_real_cwd()):
+    if not file_records.names_imply_folder(files) and (folder := get_current_directory()):
         attachments[file_records.FOLDER_ATTACHMENT] = Secret(os.fsencode(folder))
     if plan.declared:
         attachments[file_records.DECLARED_ATTACHMENT] = Secret(" ".join(sorted(plan.declared)))

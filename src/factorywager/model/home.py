@@ -52,6 +52,7 @@ def default_vault_directory(settings: Settings | None = None) -> str:
     ):  # from where no shell has expanded it
         configured = _require_user_home() + configured[1:]
     try:
+        # Not `identify_path`: the names of a vault's pin and backups contain a digest of this spelling.
         return os.path.realpath(configured or _data_directory(os.environ) or _require_user_home())  # noqa: TID251
     except OSError as error:  # a relative path, and the working directory is gone
         raise UnavailableError(

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
@@ -21,15 +22,18 @@ _MAX_PATH: Final = 260  # characters; Windows may need the prefix for a longer p
 def identify_path(path: str | os.PathLike[str]) -> str:
     """Return the one spelling of a path: absolute, free of links, and in the case that it has on the disk.
 
-    Use it to compare paths and as the key of a record. The path need not exist. A path from a stored record goes
-    through it again, because an earlier release may have spelled it differently.
+    Use it to compare paths and as the key of a record. The path need not exist.
     """
-    real = os.path.realpath(path)
+    return respell_path(os.path.realpath(path))
+
+
+def respell_path(path: str) -> str:
+    """Return what `identify_path` makes of a path that an earlier release resolved. Newer links are not followed."""
     if sys.platform == "win32":
-        return _remove_verbatim_prefix(real)
-    if sys.platform == "darwin" or is_wsl():
-        return match_disk_case(real, known=get_current_directory())
-    return real
+        return _remove_verbatim_prefix(path)
+    if os.path.isabs(path) and (sys.platform == "darwin" or is_wsl()):
+        return match_disk_case(path, known=get_unresolved_directory())
+    return path
 
 
 def format_path(path: str | os.PathLike[str]) -> str:
@@ -37,7 +41,7 @@ def format_path(path: str | os.PathLike[str]) -> str:
 
     The result always leads to the same file from the current directory.
     """
-    current = get_current_directory()
+    current = get_unresolved_directory()
     if not current:
         return os.fspath(path)
     if sys.platform != "win32":
@@ -62,7 +66,20 @@ def make_relative_path(path: str | os.PathLike[str], folder: str | os.PathLike[s
 
 
 def get_current_directory() -> str:
-    """The current directory, as the system spells it; empty if it is gone."""
+    """Return the identity of the current directory; empty if it is gone."""
+    current = get_unresolved_directory()
+    if sys.platform == "win32" and current:  # other systems have resolved it
+        with suppress(OSError):  # some drivers of virtual drives cannot
+            return identify_path(current)
+    return current
+
+
+def get_unresolved_directory() -> str:
+    """Return the current directory as other programs see it; empty if it is gone.
+
+    On Windows, that has the case, links and drive that the user typed. Start a command there, because the identity of
+    a mapped drive is a UNC path, which cmd.exe rejects.
+    """
     try:
         return os.getcwd()
     except FileNotFoundError:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..errors import ArgumentTypeError, ArgumentValueError, NotFoundError
 from ..model.home import state_directory
+from ..model.paths import get_unresolved_directory
 from ..model.ref import validate_name
 from ..model.stored_format import StoredFormat
 from .location import get_current_directory, may_have_project
@@ -67,7 +68,11 @@ def find_folder_service(folder: str, *, above: bool = True) -> str | None:
     from ..system.files.reading import read_trusted_file
     from ..system.repositories import list_search_path
 
-    for each in list_search_path(folder) if above else [folder]:
+    folders = list_search_path(folder) if above else [folder]
+    unresolved = get_unresolved_directory()
+    if above and folder != unresolved and folder == get_current_directory():
+        folders += list_search_path(unresolved)  # on Windows, a folder that was moved and left a junction behind
+    for each in folders:
         raw = read_trusted_file(_locate_record(root, each), _MAX_BYTES)
         if raw is not None:
             with suppress(ArgumentTypeError, ArgumentValueError):
@@ -131,9 +136,16 @@ def list_folder_services() -> Iterator[tuple[str, str]]:
     for directory, _, files in os.walk(root):
         if _RECORD_FILE in files:
             first, *others = [part.removesuffix("+") for part in directory[len(root) + 1 :].split(os.sep)]
-            folder = os.sep.join((f"{first}:" if os.name == "nt" else f"{os.sep}{first}", *others))
+            folder = os.sep.join((_restore_anchor(first), *others))
             if (service := find_folder_service(folder, above=False)) is not None:
                 yield folder, service
+
+
+def _restore_anchor(name: str) -> str:
+    """The beginning of a path, from its first mirrored folder: on Windows a drive, or the server of a UNC path."""
+    if os.name != "nt":
+        return f"{os.sep}{name}"
+    return f"{name}:" if len(name) == 1 else f"{os.sep}{os.sep}{name}"
 
 
 def _find_records_root() -> str | None:

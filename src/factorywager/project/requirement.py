@@ -129,7 +129,6 @@ def find_in_main_work_tree(path: str) -> str | None:
     """The file in the same place of the repository's main work tree, if this is one that `git worktree` has added."""
     from ..system.repositories import find_worktree_root, resolve_git_file
 
-    start = identify_path(os.curdir)
     folder = identify_path(os.path.dirname(path) or os.curdir)
     top = find_worktree_root(folder)
     try:
@@ -139,7 +138,7 @@ def find_in_main_work_tree(path: str) -> str | None:
     if top is None or repository is None or os.path.basename(repository) != ".git":
         return None
     main = os.path.join(os.path.dirname(repository), make_relative_path(folder, top), os.path.basename(path))
-    return make_relative_path(main, start)
+    return format_path(main)
 
 
 def _summarize_counts(

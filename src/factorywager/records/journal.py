@@ -14,7 +14,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 from ..model import Ref, Secret
 from ..model.home import user_home
-from ..model.paths import identify_path
+from ..model.paths import identify_path, respell_path
 from ..model.stored_format import StoredFormat
 
 Item = TypeVar("Item")
@@ -173,6 +173,7 @@ class HomeRelocation(NamedTuple):
         The old home may still exist and belong to another user, so the new path is preferred. But ``HOME`` may also be
         changed only temporarily, so a file that exists only in the old home is used there.
         """
+        path = respell_path(path)
         old_prefix = f"{self.old_home}{os.sep}"
         if self.old_home == self.new_home or not path.startswith(old_prefix):
             return path
@@ -186,7 +187,7 @@ class HomeRelocation(NamedTuple):
         if saved is None:
             return cls(home, home)
         with saved.lease() as view:
-            return cls(os.fsdecode(bytes(view)), home)
+            return cls(respell_path(os.fsdecode(bytes(view))), home)
 
 
 def encode_current_home() -> Secret:

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Final
 from ..errors import AccessDeniedError, BestPracticeWarning, DeadlineError, PlatformError, warn
 from ..flow import Deadline, Flow
 from ..model.home import user_home
+from ..model.paths import get_unresolved_directory
 from ..model.ref import HELPERS_SERVICE
 from ..model.reference import parse
 from ..system.files.exchange import read_if_exists
@@ -79,7 +80,8 @@ def _uses_registry(argv: Sequence[str]) -> bool:
     if command not in ("exec", "x"):
         return command not in _SCRIPT_COMMANDS
     program = next((word for word in argv[1:] if not word.startswith("-") and word != command), "")
-    folders = (Path.cwd(), *Path.cwd().parents)  # npm downloads a program that is in none of them
+    current = Path(get_unresolved_directory())
+    folders = (current, *current.parents)  # npm downloads a program that is in none of them
     return not any(os.path.exists(folder / "node_modules" / ".bin" / program) for folder in folders)
 
 

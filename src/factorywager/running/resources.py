@@ -221,7 +221,7 @@ class RunResources:
                 path = self.value_files.put(file.name, value, file.mode)
             except FactoryWagerError as error:
                 raise type(error)(f"{file.variable}: {error.message}", hint=error.hint) from None
-            other, others_value = written.setdefault(os.path.normcase(path), (file.variable, value))
+            other, others_value = written.setdefault(os.path.normcase(path), (file.variable, value))  # noqa: TID251
             if others_value != value:
                 raise ConflictError(
                     f"{other} and {file.variable} would both be written to the file {file.name}",

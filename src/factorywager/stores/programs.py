@@ -45,7 +45,7 @@ def resolve_path_variable(name: str) -> str | None:
     paths = value.split(os.pathsep) if name == "KUBECONFIG" else [value]
     return os.pathsep.join(
         # some programs expand ~ themselves; abspath would resolve `link/..` differently from the kernel
-        path if not path or path.startswith("~") or os.path.isabs(path) else os.path.join(os.getcwd(), path)
+        path if not path or path.startswith("~") or os.path.isabs(path) else os.path.join(os.getcwd(), path)  # noqa: TID251
         for path in paths
     )
 

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from ..errors import FactoryWagerError
 from ..flow import Deadline, Flow
 from ..model.home import config_directory, user_home
+from ..model.paths import identify_path
 from .files.reading import decode_file_text, read_regular_file
 from .processes import Command, RunProcess, find_program
 from .timers import has_scheduler
@@ -54,7 +55,7 @@ def find_backup_timers() -> Flow[list[InstalledTimer | Path]]:
             if path.suffix == ".service" and not path.with_suffix(".timer").is_file():
                 continue
             try:
-                found.append(read(path, read_regular_file(path.resolve(), _MAX_FILE_SIZE)))
+                found.append(read(path, read_regular_file(identify_path(path), _MAX_FILE_SIZE)))
             except Exception:  # noqa: BLE001 - the user may have edited it, and plistlib documents no errors
                 found.append(path)
     if has_scheduler("cron"):

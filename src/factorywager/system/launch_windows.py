@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from ..errors import PlatformError
+from ..model.paths import get_unresolved_directory
 from ..model.shell import quote_argument
 from .launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
 from .windows_programs import MAX_TEXT_LENGTH, build_command_line, find_executable, get_application
@@ -83,7 +84,9 @@ def _find_command(name: str, environment: Mapping[str, str]) -> str:
         NotStartedError: there is none.
     """
     is_path = re.search(r"[\\/:]", name)
-    if path := find_executable(name, environment, [os.getcwd()] if is_path else _split_path(environment)):
+    if path := find_executable(
+        name, environment, [get_unresolved_directory()] if is_path else _split_path(environment)
+    ):
         return os.path.normpath(path)  # cmd.exe takes a slash for an option
     hint = None if is_path else "check the spelling, and the PATH that is passed to the command"
     if re.match(r"\w+=", name):
@@ -94,7 +97,7 @@ def _find_command(name: str, environment: Mapping[str, str]) -> str:
             hint = "to set a variable, put `env` before NAME=VALUE"
     elif name.lower() in _BUILT_INTO_CMD.split():
         hint = f"{name} is built into the shell; put `cmd /c` before it"
-    elif find_executable(name, environment, [os.getcwd()]):
+    elif find_executable(name, environment, [get_unresolved_directory()]):
         hint = f"it is in the current directory, so write `{quote_argument(f'./{name}')}`"
     elif " " in name and not re.search(r"[\\/:]", name.split(" ")[0]):
         hint = "to run a shell command line, put `cmd /c` before it"

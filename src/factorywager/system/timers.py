@@ -13,6 +13,7 @@ from zlib import crc32
 
 from ..errors import ArgumentValueError, LockedError, PlatformError, UnavailableError
 from ..model.home import config_directory, user_home
+from ..model.paths import identify_path
 from .files.private import make_public_directory
 from .files.writing import check_can_write, write_atomically
 from .processes import IMPORT_PATH, find_program, python_argv
@@ -194,7 +195,7 @@ def _build_command(module: str, *words: str) -> list[str]:
     import site
 
     program, isolated, *arguments = python_argv("-m", module, *words)
-    is_user_install = os.path.normcase(IMPORT_PATH) == os.path.normcase(os.path.abspath(site.getusersitepackages()))
+    is_user_install = identify_path(IMPORT_PATH) == identify_path(site.getusersitepackages())
     # -I would also hide what `pip install --user` has installed
     return [program, *(("-E", "-P") if is_user_install else (isolated,)), *arguments]
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from ..errors import PlatformError
-from ..model.paths import identify_path
+from ..model.paths import get_unresolved_directory, identify_path
 from .processes import find_program
 
 _SYSTEM: Final = (
@@ -69,12 +69,13 @@ def _is_trusted(directory: str, projects: list[Path]) -> bool:
 def _list_projects() -> list[Path]:
     """Return the projects that contain the current directory. A home directory that is kept in git is not one."""
     try:
-        current = Path(os.getcwd())
+        spellings = {Path(identify_path(os.curdir)), Path(get_unresolved_directory())}
     except OSError:  # it was deleted
         return []
     home = Path(identify_path(os.path.expanduser("~")))
     return [
         directory
+        for current in spellings
         for directory in (current, *current.parents)
         if not home.is_relative_to(directory) and any(os.path.lexists(directory / name) for name in _PROJECT_FILES)
     ]

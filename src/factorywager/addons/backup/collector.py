@@ -17,6 +17,7 @@ from ...flow.blocking import run
 from ...model import Ref
 from ...model.home import user_home
 from ...model.operation import Verb
+from ...model.paths import identify_path
 from ...model.plurals import format_count
 from ...model.ref import (
     AUDIT_SERVICE,
@@ -98,6 +99,7 @@ class BackupCollector:
                 hint="run `fw doctor` to see which store has your secrets, then select it with --store",
             )
         home = user_home()
+        home = home and identify_path(home)
         for path, service in list_folder_services():
             is_within = home is not None and path.startswith(f"{home}{os.sep}")
             yield BackupFolder(f"~{path[len(home or '') :]}" if is_within else path, service)

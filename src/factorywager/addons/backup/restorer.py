@@ -19,6 +19,7 @@ from ...middleware.verbs.protecting import can_protect
 from ...model import Ref, Secret
 from ...model.home import default_vault_directory, user_home
 from ...model.operation import Verb
+from ...model.paths import identify_path
 from ...model.ref import AUDIT_SERVICE, PROTECTION_SERVICE, VAULT_KEYS_SERVICE
 from ...model.secret import is_protected
 from ...operations.checked import overwrite, overwrite_many
@@ -320,6 +321,7 @@ class BackupRestorer:
                 path = each.path
                 if path.startswith("~"):
                     path = f"{user_home() or ''}{path[1:]}"
+                path = identify_path(path) if os.path.isabs(path) else path  # not absolute: another system's
                 if (
                     find_folder_service(path, above=False) is None
                     and (change := plan_service_record(path, each.service)) is not None

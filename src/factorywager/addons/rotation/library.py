@@ -41,7 +41,7 @@ class ServiceRotations:
         options: Mapping[str, Any] | None,
         ask: Callable[[str], Secret] | None,
     ) -> Flow[RotationInfo]:
-        here = os.getcwd()
+        here = os.getcwd()  # noqa: TID251 - commands start there
         task = RotationTask(ref, driver, options or {}, here, also, overlap, leaked)
 
         def act(rotations: Rotations) -> Flow[RotationInfo]:

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from ...flow import Deadline
 from ...flow.time_slices import Steps
+from ...model.paths import identify_path
 from ...project.exclusions import ExclusionRules
 from ...system.files.descriptor import (
     CLOUD_ONLY_REASON,
@@ -128,7 +129,7 @@ class FileSearch:
             elif not stat.S_ISREG(found.st_mode):
                 self._skip(path, "not a regular file")
             elif asked or not self._was_walked(Path(path).parent):
-                real_path = Path(path).resolve()
+                real_path = Path(identify_path(path))
                 if not self._was_named(real_path.name, real_path):
                     self._named.setdefault(real_path.name, set()).add(str(real_path))
                     shown = str(real_path) if Path(path).is_symlink() else path
@@ -149,7 +150,7 @@ class FileSearch:
             self._findings.skip(path, why)
 
     def _was_named(self, name: str, path: str | Path) -> bool:
-        return name in self._named and str(Path(path).resolve()) in self._named[name]
+        return name in self._named and identify_path(path) in self._named[name]
 
     def _was_walked(self, directory: Path) -> bool:
         found = directory.stat()

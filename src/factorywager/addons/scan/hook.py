@@ -157,7 +157,7 @@ def install(options: Sequence[str] = (), *, dry_run: bool = False) -> Flow[Insta
 def find_hook_warnings() -> Flow[list[tuple[str, str]]]:
     """What is wrong with the installed hooks of the current repository, each with a hint; nothing outside of one."""
     try:
-        if find_worktree_root(os.getcwd()) is None:
+        if find_worktree_root(identify_path(os.curdir)) is None:
             return []
         place = yield from _locate_hooks()
         return list((yield Work(partial(_check, place), Deadline(_TIMEOUT))))
@@ -227,7 +227,7 @@ def _locate_hooks() -> Flow[_HookLocation]:
     status, _ = yield from _ask_git("-C", str(start), "check-ignore", "--quiet", str(real / STAGES[0]))
     inside = directory.is_relative_to(common) or directory.is_relative_to(top)
     return _HookLocation(
-        Path(top), directory, active, others, not inside, status == 1 and not real.is_relative_to(common)
+        Path(top), directory, active, others, not inside, status == 1 and not real.is_relative_to(identify_path(common))
     )
 
 

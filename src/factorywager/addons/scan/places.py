@@ -212,7 +212,7 @@ def _may_exist(path: str) -> bool:
 
 def _find_recycle_bins(home: Path) -> Iterator[str]:
     """The Recycle Bins on the drives of the home and the current directory. Those of other users cannot be opened."""
-    for drive in {home.anchor, Path.cwd().anchor}:
+    for drive in {home.anchor, Path.cwd().anchor}:  # noqa: TID251
         for path in _find_matches(drive, ("$Recycle.Bin", "S-1-*")):
             try:
                 os.scandir(path).close()

@@ -18,6 +18,7 @@ from ...cli.registry import load
 from ...cli.session import Session
 from ...errors import ArgumentValueError, FactoryWagerError
 from ...model.home import default_vault_directory, state_directory
+from ...model.paths import get_unresolved_directory
 from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
 from ...stores.team.file import TEAM_FILE_NAME
 from ..diagnostics.overview.current import create_overview_builder
@@ -151,7 +152,7 @@ def _create_quiet_output() -> Output:
 
 def stat_watched_files() -> tuple[object, ...]:
     """Return a value that changes with the overview's files: the manifest, audit log and rejected requests."""
-    paths = [os.path.join(os.getcwd(), name) for name in _FILES]
+    paths = [os.path.join(get_unresolved_directory(), name) for name in _FILES]
     with suppress(FactoryWagerError):
         paths.append(os.path.join(default_vault_directory(), "audit", "state"))
     state = state_directory()

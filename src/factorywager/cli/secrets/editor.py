@@ -124,7 +124,7 @@ class Editor:
         from shutil import which
 
         program = which(self.program, path=self._environment.get("PATH")) or self.program
-        names = [os.path.normcase(os.path.basename(each)) for each in (program, identify_path(program))]
+        names = [os.path.normcase(os.path.basename(each)) for each in (program, identify_path(program))]  # noqa: TID251
         known = (make_options for name in names for prefix, make_options in _OPTIONS.items() if name.startswith(prefix))
         make_options = next(known, None)
         return () if make_options is None else make_options(folder)

@@ -217,7 +217,7 @@ def _make_no_dialog_error(reason: str) -> LockedError:
 
 def _describe_directory() -> str:
     try:
-        directory = os.getcwd()
+        directory = identify_path(os.curdir)
     except OSError:
         return "a deleted directory"
     home = identify_path(os.path.expanduser("~"))

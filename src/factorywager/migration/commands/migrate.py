@@ -33,6 +33,7 @@ from ...cli.terminal.secret_input import read_password
 from ...errors import ArgumentValueError
 from ...flow import Deadline
 from ...model import Ref, standard_names
+from ...model.paths import get_current_directory
 from ...model.ref import validate_name
 from ...project import value_files
 from ...project.folder_services import plan_service_record
@@ -387,7 +388,7 @@ def _select_migrations(
     session: Session, options: Options, journals: Sequence[Journal[FileRecord]]
 ) -> MigrationSelector:
     """The migrations to act on; at a terminal the user is asked if this folder has none."""
-    folder = None if options.files or options.run else runs.get_real_cwd()
+    folder = None if options.files or options.run else get_current_directory()
     selector = extend_selector_to_project(
         MigrationSelector(options.run, options.files, folder, options.service), journals
     )

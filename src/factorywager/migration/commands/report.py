@@ -12,6 +12,7 @@ from ...cli.results import Result, Table
 from ...cli.statuses import EXIT_FOUND
 from ...flow import Deadline
 from ...formats.document import DUPLICATES_STAY_REMARK
+from ...model.paths import get_current_directory
 from ...model.plurals import join_first
 from ...model.shell import quote_argument
 from ...project.folder_services import list_current_services
@@ -19,7 +20,7 @@ from ...project.location import may_have_project
 from ...project.migrated.file_records import FileTreatment
 from ...records.fingerprints import SHOWN_DIGITS
 from ...system.git import read_committed_file
-from ..runs import belongs_to_folder, get_real_cwd
+from ..runs import belongs_to_folder
 from ..selection import find_secret_reason, list_sources
 from ..transaction import MigrationProgress
 from .labels import describe_kind, describe_skip
@@ -199,7 +200,9 @@ class MigrateReport:
                 yield from start_advice.notes()
             if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
                 yield (f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE.")
-            named = plan is not None and plan.provider and plan.rewrites and not may_have_project(get_real_cwd())
+            named = (
+                plan is not None and plan.provider and plan.rewrites and not may_have_project(get_current_directory())
+            )
             if self._session.store_override is not None and not named:  # a manifest names no store
                 yield (
                     f"To use these secrets, pass `--store {self._session.store_override}` or set FACTORYWAGER_STORE."
@@ -277,7 +280,7 @@ class MigrateReport:
 
     def _format_undo_command(self, journal: Journal[FileRecord]) -> str:
         """The command that undoes a migration from the current folder."""
-        is_here = belongs_to_folder(journal, get_real_cwd())
+        is_here = belongs_to_folder(journal, get_current_directory())
         words = ["fw import --undo" if self._session.command == "import" and is_here else "fw secret migrate --undo"]
         if not is_here:
             words.append(f"--run {journal.identity[-8:]}")

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from ...cli.results import Result, Table
 from ...cli.times import format_iso_seconds
 from ...errors import NotFoundError
+from ...model.paths import get_current_directory
 from ...model.plurals import format_count
 from ...records.journal import Stage
 from ..checkout import find_checkout
 from ..leftover_drafts import list_remaining_drafts
 from ..moves import find_relocated_migrations, select_project_journals
-from ..runs import MigrationSelector, get_real_cwd
+from ..runs import MigrationSelector
 
 if TYPE_CHECKING:
     from ...cli.session import Session
@@ -47,12 +48,14 @@ def extend_selector_to_project(
     """Extend a selector to the migrations of the enclosing project, even if the project has moved since."""
     if not journals:
         return selector
-    checkout = find_checkout(get_real_cwd())
+    checkout = find_checkout(get_current_directory())
     selector = selector._replace(moves=find_relocated_migrations(journals, checkout))
     return selector._replace(
         project_runs=frozenset(
             journal.identity
-            for journal in select_project_journals(selector.update_moved_paths(journals), checkout, get_real_cwd())
+            for journal in select_project_journals(
+                selector.update_moved_paths(journals), checkout, get_current_directory()
+            )
         )
     )
 

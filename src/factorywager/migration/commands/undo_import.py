@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from ...cli.terminal import progress as line
 from ...errors import FactoryWagerError, NotFoundError
 from ...model import Ref, Secret
-from ...model.paths import format_path, identify_path
+from ...model.paths import format_path, get_current_directory, identify_path
 from ...model.ref import variable_to_entry_name
 from ...project.migrated import file_records
 from ..checkout import Checkout, find_checkout
 from ..migrations import Migrator
 from ..moves import find_relocated_migrations, select_project_journals
 from ..placeholder_values import PlaceholderValues
-from ..runs import MigrationSelector, belongs_to_folder, get_real_cwd, list_known_paths
+from ..runs import MigrationSelector, belongs_to_folder, list_known_paths
 from ..undo_entries import DryRunState
 from ..undo_files import LoaderFinder, filter_by_service, find_remote_only_entries, read_files
 from ..write_back import FileWithPlaceholders, find_outdated_lines
@@ -47,7 +47,7 @@ def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:
     values = PlaceholderValues(session.operations, session.open_store, is_needed=options.all)
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         try:
-            start = os.path.dirname(identify_path(options.files[0])) if options.files else get_real_cwd()
+            start = os.path.dirname(identify_path(options.files[0])) if options.files else get_current_directory()
             checkout = find_checkout(start)
             journals = session.run(migrations.list_journals() if options.dry_run else migrations.acquire_lock())
             selector = MigrationSelector(service=options.service, moves=find_relocated_migrations(journals, checkout))

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import respell_path
 from ...records.reader import JournalReader
 from ...stores.abilities import Lasting
 from ..dotenv.file_names import parse_profile
@@ -56,7 +57,8 @@ def _complete_journal(records: JournalReader[FileRecord], journal: Journal[FileR
         file.path for file in (yield from file_records.read_side_files(records, journal)) if not file.private
     )
     items = tuple(file._replace(folder=folder, batch=batch, manifests=manifests) for file in journal.items)
-    return apply_move(journal._replace(items=items), json.loads(raw.get(MOVED_ATTACHMENT, b"{}")))
+    move = {respell_path(old): new for old, new in json.loads(raw.get(MOVED_ATTACHMENT, b"{}")).items()}
+    return apply_move(journal._replace(items=items), move)
 
 
 def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal[FileRecord]:

@@ -12,7 +12,7 @@ from ...errors import CorruptError, FactoryWagerError
 from ...flow.progress import OnProgress, Progress, ignore_progress
 from ...formats.yaml_tree import decode_yaml
 from ...model.named_tuple import NamedTuple
-from ...model.paths import make_relative_path
+from ...model.paths import identify_path, make_relative_path
 from ...model.settings import PREFIX
 from ...system.files.descriptor import is_link
 from ...system.files.reading import convert_to_utf8, read_regular_file
@@ -236,6 +236,6 @@ def _find_own_place(places: Sequence[str], directory: str) -> str | None:
     """The place in a manifest of this directory; ``None`` if only manifests elsewhere mention it."""
     for place in places:
         file = place.rsplit(":", 2)[0]
-        if os.path.dirname(os.path.abspath(file)) == directory:  # links must stay
+        if identify_path(os.path.dirname(file) or os.curdir) == identify_path(directory):  # the file may be a link
             return place
     return None

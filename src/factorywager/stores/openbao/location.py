@@ -55,7 +55,7 @@ def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -
         ]
     elif address and address.startswith(UNIX_PREFIX) and (path := address.removeprefix(UNIX_PREFIX)):
         nodes = [
-            UNIX_PREFIX + (path if path.startswith("@") or os.path.isabs(path) else os.path.join(os.getcwd(), path))
+            UNIX_PREFIX + (path if path.startswith("@") or os.path.isabs(path) else os.path.join(os.getcwd(), path))  # noqa: TID251
         ]
     elif address:
         nodes = [parse_address(url, variable) for url in address.split(",")]

@@ -36,6 +36,7 @@ from .file import (
     parse_line_names,
 )
 from .identity import IDENTITY_REF, TeamIdentity, needs_plugin, read_team_identities
+from .trusted_keys import TrustedKeys
 from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members
 
 if TYPE_CHECKING:
@@ -64,7 +65,8 @@ class TeamAccess:
         self._key_store: StoreChoice | None = None
         self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str] | None = None
         self._parsed: tuple[bytes, TeamFileContents] | None = None  # the file as it was last read, still encrypted
-        self._trusted_key: str | None = None  # the name of the key that this user's store remembers
+        self._opened_path = ""
+        self._trusted_keys: TrustedKeys | None = None  # a machine without a store of its own has none
         self.after_fork()
         forks.reset_in_child(self)
 
@@ -97,15 +99,11 @@ class TeamAccess:
         """
         path = self.path
         raw, contents = yield from self._read_contents(path, terms)
-        if self._opened is None or self._opened[0] != contents.envelopes:
+        if self._opened is None or self._opened[0] != contents.envelopes or self._opened_path != path:
             identities = yield from self.identities(terms)
             keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
-            self._trusted_key = yield from self._read_local_record(_trusted_key_ref(path), terms)
-            if self._is_outdated(keys):
-                previous_ids = (yield from self._read_local_record(_previous_keys_ref(path), terms)) or ""
-                if next(iter(keys)) not in previous_ids.split():
-                    raise _make_untrusted_key_error(path)
-                warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
+            self._trusted_keys = yield from self._check_trusted_keys(path, list(keys), terms)
+            self._opened_path = path
             self._opened = contents.envelopes, keys, public
         return UnlockedTeamFile(raw, contents, *self._opened[1:])
 
@@ -126,7 +124,7 @@ class TeamAccess:
         locks = yield from self._acquire_write_lock(path, terms)
         try:
             opened = yield from self._read_for_write(path, terms)
-            yield from self._save_trusted_key(path, opened, terms)
+            yield from self._save_trusted_key(opened, terms)
             contents, result = change(opened)
             if contents is not opened.contents:
                 if len(contents.envelopes) > 1:  # two branches have each added a member
@@ -218,7 +216,7 @@ class TeamAccess:
         """Save the current team key's ID in the user's store. From now on, only that key and its successors are
         trusted.
         """
-        yield from self._save_trusted_key(self.path, (yield from self.read(terms)), terms)
+        yield from self._save_trusted_key((yield from self.read(terms)), terms)
 
     def identities(self, terms: Terms, generate: Callable[[], Secret] | None = None) -> Flow[Sequence[TeamIdentity]]:
         """This user's identities; there is at least one.
@@ -298,37 +296,33 @@ class TeamAccess:
             ConflictError: a member has left since, and could read what is stored there.
         """
         opened = yield from self.read(terms)
-        if self._is_outdated(opened.keys):
+        unmatched = [] if self._trusted_keys is None else self._trusted_keys.list_unmatched(opened.keys)
+        if unmatched:
             raise ConflictError(
                 f"{path} {_OUTDATED_MESSAGE}; that member could read anything you store in it",
                 hint=f"get the current version with `git checkout BRANCH -- {TEAM_FILE_NAME}`; to keep using this one, "
-                f"run `fw "
-                f"delete --internal {format_ref_arguments(_trusted_key_ref(path))}`",
+                f"run {_format_delete_commands(unmatched)}",
                 store=STORE,
             )
         return opened
 
-    def _is_outdated(self, keys: Mapping[str, LockedBuffer]) -> bool:
-        """Whether the key that this user has seen last is not among these."""
-        return self._trusted_key is not None and self._trusted_key not in keys
-
-    def _save_trusted_key(self, path: str, opened: UnlockedTeamFile, terms: Terms) -> Flow[None]:
-        current, *previous = opened.keys
-        if self._settings.team_identity_file or self._trusted_key == current:
-            return  # a machine without a store of its own, or nothing new
-        store = yield from self._store(terms)
-        if previous:
-            yield from store.set(_previous_keys_ref(path), Secret(" ".join(previous)), terms, PLAIN)
-        yield from store.set(_trusted_key_ref(path), Secret(current), terms, PLAIN)
-        self._trusted_key = current
-
-    def _read_local_record(self, ref: Ref, terms: Terms) -> Flow[str | None]:
-        """Read one of the team's records from this user's own store."""
+    def _check_trusted_keys(self, path: str, keys: Sequence[str], terms: Terms) -> Flow[TrustedKeys | None]:
+        """Compare the file's keys, the current one first, with the one that this user has seen last."""
         if self._settings.team_identity_file:
             return None
-        store = yield from self._store(terms)
-        found = yield from store.get(ref, terms)
-        return None if found is None else found.reveal()
+        trusted_keys = TrustedKeys((yield from self._store(terms)), path)
+        yield from trusted_keys.load(keys, terms)
+        unmatched = trusted_keys.list_unmatched(keys)
+        for record in unmatched:
+            if not (yield from trusted_keys.is_previous_key(record, keys[0], terms)):
+                raise _make_untrusted_key_error(unmatched)
+        if unmatched:
+            warn(f"{path} {_OUTDATED_MESSAGE}; that member could have modified it", BestPracticeWarning)
+        return trusted_keys
+
+    def _save_trusted_key(self, opened: UnlockedTeamFile, terms: Terms) -> Flow[None]:
+        if self._trusted_keys is not None:
+            yield from self._trusted_keys.save(list(opened.keys), terms)
 
     def _store(self, terms: Terms) -> Flow[Store]:
         if self._key_store is None:
@@ -387,20 +381,13 @@ def _decrypt_team_keys(
     return found[-1]
 
 
-def _trusted_key_ref(path: str) -> Ref:
-    return Ref(TEAM_KEYS_SERVICE, path.encode(errors="backslashreplace").decode())
+def _format_delete_commands(records: Sequence[Ref]) -> str:
+    return " and ".join(f"`fw delete --internal {format_ref_arguments(record)}`" for record in records)
 
 
-def _previous_keys_ref(path: str) -> Ref:
-    """Names the keys that the team had before the one in the entry `_trusted_key_ref`."""
-    ref = _trusted_key_ref(path)
-    return Ref(TEAM_KEYS_SERVICE, f"{ref.name} before")
-
-
-def _make_untrusted_key_error(path: str) -> AuthenticationError:
+def _make_untrusted_key_error(records: Sequence[Ref]) -> AuthenticationError:
     return AuthenticationError(
         "the team key is not derived from the one you used before, so the team file may have been replaced",
-        hint="check with your teammates; to trust the new file, run `fw delete --internal "
-        f"{format_ref_arguments(_trusted_key_ref(path))}`",
+        hint=f"check with your teammates; to trust the new file, run {_format_delete_commands(records)}",
         store=STORE,
     )

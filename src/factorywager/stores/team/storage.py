@@ -36,16 +36,17 @@ def find(place: str) -> str:
         place: the file, or its directory; empty for the nearest one, from the current directory up to the top of the
             repository.
     """
-    start = os.path.abspath(place)
     if place:
-        return os.path.join(start, TEAM_FILE_NAME) if os.path.isdir(start) else start
+        path = os.path.abspath(place)
+        return os.path.join(path, TEAM_FILE_NAME) if os.path.isdir(path) else path
+    start = identify_path(os.curdir)
     paths = (os.path.join(directory, TEAM_FILE_NAME) for directory in list_search_path(start))
     return next(filter(os.path.lexists, paths), os.path.join(start, TEAM_FILE_NAME))
 
 
 def format_store_name(directory: str) -> str:
     """The value of ``--store`` that opens the team file of a project's directory from the current one."""
-    cwd = os.path.join(os.getcwd(), "")
+    cwd = os.path.join(identify_path(os.curdir), "")
     paths = (os.path.join(each, TEAM_FILE_NAME) for each in list_search_path(directory))
     path = next(filter(os.path.lexists, paths), os.path.join(directory, TEAM_FILE_NAME))
     return STORE if cwd.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 from copy import copy
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ....cli.command_session import CommandSession
@@ -13,10 +12,11 @@ from ....cli.project import current
 from ....errors import ArgumentValueError, FactoryWagerError, UnavailableError
 from ....flow import blocking
 from ....model.named_tuple import NamedTuple
-from ....model.paths import identify_path
+from ....model.paths import get_current_directory, identify_path
 from ....model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
 from ....model.shell import quote_argument
 from ....project.delivery import check_declared
+from ....project.location import is_within
 from ....project.manifest.compiled import Manifest
 from ....project.outcome import ValueStatus, wipe_outcomes
 from ....running.broker_status import fetch_status
@@ -196,7 +196,7 @@ class AgentProject:
             or Settings.current(profile=options.profile).profiles == status["profiles"],
             "--store": options.store in (None, status["store"], status["flags"]["store"]),
             "--service": options.service in (None, status["flags"]["service"]),
-            "DIRECTORY": options.directory is None or Path.cwd().is_relative_to(identify_path(status["root"])),
+            "DIRECTORY": options.directory is None or is_within(get_current_directory(), identify_path(status["root"])),
         }
         for option, is_same in agrees.items():
             if not is_same:

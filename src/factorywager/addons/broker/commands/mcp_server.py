@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ....cli.output import adapt_program_name
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model import __version__
+from ....model.paths import get_unresolved_directory
 from ....model.settings import BROKER_ENV
 from .mcp_protocol import McpServer, ToolCall
 
@@ -158,7 +159,8 @@ def _is_codex_entry_outdated() -> bool:
 
     from ...integrations.setup.codex import load_toml
 
-    for directory in (Path.cwd(), *Path.cwd().parents, Path.home()):
+    current = Path(get_unresolved_directory())
+    for directory in (current, *current.parents, Path.home()):
         path = directory / ".codex" / "config.toml"
         with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, FactoryWagerError):
             entry = load_toml(path.read_text("utf-8"), str(path))["mcp_servers"]["factorywager"]

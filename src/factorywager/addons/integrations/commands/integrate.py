@@ -23,6 +23,7 @@ from ....cli.session import Session
 from ....errors import ArgumentValueError, FactoryWagerError
 from ....model.credential_request import INTEGRATION_TOOLS
 from ....model.home import shorten_path
+from ....model.paths import get_current_directory
 from ....model.ref import escape_text
 from ....model.settings import SOCKET, Settings
 from ....model.shell import quote_argument
@@ -117,7 +118,7 @@ def _find_project(session: Session) -> str | None:
 
 def _find_checkout() -> str:
     """An agent's files outlast a manifest that `fw import --undo` has removed."""
-    return find_worktree_root(os.getcwd()) or os.getcwd()
+    return find_worktree_root(get_current_directory()) or get_current_directory()
 
 
 def _build_result(tool: str, options: Options, outcome: IntegrationOutcome) -> Result[Integrated | list[Integrable]]:

@@ -246,7 +246,7 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
         driver = "by-hand"
     if driver is None:
         raise _explain_missing_driver(session, ref)
-    here = os.getcwd()
+    here = os.getcwd()  # noqa: TID251 - commands start there
     return RotationTask(ref, driver, driver_options, here, also, options.overlap, options.leaked)
 
 

@@ -25,7 +25,7 @@ def install_rotation_timer(session: Session, options: Options, kind: str) -> Res
     try:
         directory = current.project(session).root
     except NotFoundError:
-        directory = os.getcwd()
+        directory = os.getcwd()  # noqa: TID251 - commands start there
     timer = ScheduledCommand(
         f"factorywager-rotate-{hash_timer_name(directory)}",
         f"Rotate the secrets that are due in {directory}",

@@ -30,6 +30,7 @@ from ....middleware.protection.keys import KeyRecords
 from ....middleware.verbs.protecting import can_protect, mark_has_protected
 from ....model import Ref, Secret
 from ....model.home import default_vault_directory
+from ....model.paths import identify_path
 from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....model.secret import is_protected
@@ -294,7 +295,8 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
     added = {
         option.details["path"] for old in records.active for option in old.unlock_options if "path" in option.details
     }
-    for path in sorted(added - set(map(os.path.abspath, options.add_key))):
+    kept = set(map(identify_path, options.add_key))
+    for path in sorted(path for path in added if identify_path(path) not in kept):
         notes.append(
             f"{options.past_or_would('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again."
         )

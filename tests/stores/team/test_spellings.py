@@ -1,0 +1,136 @@
+"""The trusted key of a team file is found under every spelling of its path, as any release recorded it."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from factorywager.errors import AuthenticationError, BestPracticeWarning, ConflictError
+from factorywager.flow import blocking
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import TEAM_KEYS_SERVICE
+from factorywager.stores.choice import FixedChoice
+from factorywager.stores.store import PLAIN
+from factorywager.stores.team.file import TEAM_FILE_NAME
+from factorywager.stores.team.store import TeamStore
+
+from .conftest import Member
+
+Make = Callable[..., Member]
+TOKEN = Ref("com.example.shop", "token")
+
+
+@pytest.fixture
+def real(tmp_path: Path) -> Path:
+    (tmp_path / "real").mkdir()
+    return tmp_path / "real"
+
+
+@pytest.fixture
+def link(real: Path) -> Path:
+    real.with_name("link").symlink_to(real)
+    return real.with_name("link")
+
+
+def _enter(person: Member, place: Path) -> None:
+    """The next command of this person, who reaches the file by this path."""
+    person.store.close()
+    person.store = TeamStore(str(place), key_store=lambda: FixedChoice(person.own))
+
+
+def _store_token(person: Member) -> None:
+    blocking.run(person.store.set(TOKEN, Secret("made-up"), person.terms(), PLAIN))
+
+
+def _delete_record(person: Member, name: str) -> None:
+    assert blocking.run(person.own.delete(Ref(TEAM_KEYS_SERVICE, name), person.terms()))
+
+
+def _replace_team(place: Path, victim: Member, member: Make) -> None:
+    key = victim.key
+    (place / TEAM_FILE_NAME).unlink(missing_ok=True)
+    stranger = member(place)
+    stranger.init("stranger")
+    stranger.add("alice", key)
+
+
+def _require_rejection(person: Member, place: Path) -> AuthenticationError:
+    _enter(person, place)
+    with pytest.raises(AuthenticationError, match="may have been replaced") as caught:
+        person.team()
+    return caught.value
+
+
+def test_a_key_seen_at_the_real_path_holds_through_a_link(member: Make, real: Path, link: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    _replace_team(real, alice, member)
+    _require_rejection(alice, link)
+
+
+def test_a_record_that_1_5_named_after_a_link_is_found(member: Make, real: Path, link: Path) -> None:
+    alice = member(link)
+    alice.init("alice")
+    _delete_record(alice, str(real / TEAM_FILE_NAME))  # which 1.5.0 did not write
+    _replace_team(real, alice, member)
+    _require_rejection(alice, link)
+    _require_rejection(alice, real)
+
+
+def test_a_record_follows_a_checkout_that_left_a_link(member: Make, real: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    moved = real.rename(real.with_name("moved"))
+    real.symlink_to(moved)
+    _replace_team(moved, alice, member)
+    _require_rejection(alice, moved)
+
+
+def test_a_redirected_link_brings_no_new_key(member: Make, real: Path, link: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    _enter(alice, link)
+    _store_token(alice)
+    other = real.with_name("other")
+    other.mkdir()
+    _replace_team(other, alice, member)
+    link.unlink()
+    link.symlink_to(other)
+    _require_rejection(alice, link)
+
+
+def test_another_checkout_s_record_does_not_count(member: Make, real: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    other = real.with_name("other")
+    other.mkdir()
+    _replace_team(other, alice, member)
+    _enter(alice, other)
+    _store_token(alice)
+
+
+@pytest.mark.parametrize("used", ["real", "link"])
+def test_the_hint_deletes_the_record_of_every_spelling(member: Make, real: Path, link: Path, used: str) -> None:
+    alice = member(link)
+    alice.init("alice")
+    _replace_team(real, alice, member)
+    hint = str(_require_rejection(alice, real.with_name(used)).hint)
+    for command in hint.split("`")[1::2]:
+        _delete_record(alice, shlex.split(command)[-1])
+    _store_token(alice)
+
+
+def test_a_removal_through_a_link_outdates_the_old_file(member: Make, real: Path, link: Path) -> None:
+    alice = member(real)
+    alice.init("alice")
+    alice.add("bob", member(real).key)
+    old = (real / TEAM_FILE_NAME).read_bytes()
+    _enter(alice, link)
+    alice.remove("bob")
+    (real / TEAM_FILE_NAME).write_bytes(old)
+    _enter(alice, real)
+    with pytest.warns(BestPracticeWarning, match="before a member was removed"), pytest.raises(ConflictError):
+        _store_token(alice)
