@@ -108,6 +108,13 @@ def test_capabilities_are_flows() -> None:
     assert [str(path) for path in below if drivers.search(path.read_text())] == []
 
 
+def test_paths_are_compared_by_identity() -> None:
+    """What ruff's list of banned functions cannot express; `model/paths.py` has the replacements."""
+    banned = re.compile(r"\.resolve\(\)|\.relative_to\(|\babspath\([^()]*\) (?:[=!]=|in) |[=!]= os\.path\.abspath\(")
+    checked = [path for path in SOURCES if path != ROOT / "src/factorywager/model/paths.py"]
+    assert [str(path) for path in checked if banned.search(path.read_text())] == []
+
+
 def test_names_of_tests_are_not_sentences() -> None:
     names = (re.findall(r"def (test_\w+)", path.read_text()) for path in TESTS)
     assert [name for every in names for name in every if len(name) > LONGEST_NAME] == []

@@ -28,7 +28,7 @@ _COMPILER = "x86_64-w64-mingw32-gcc"
 # What the suites need in there, in the versions that this interpreter has.
 _SAME = ("cryptography", "apsw-sqlite3mc", "jeepney", "python-dotenv", "argcomplete", "hypothesis", "keyring", "pytest")
 _SAME += ("pytest-timeout", "pytest-xdist", "execnet", "pydantic", "pydantic-settings", "hyperscan", "zstandard")
-_SAME += ("h11", "hpack", "hyperframe", "scramp", "bcrypt", "pyyaml", "wcwidth", "mcp", "httpx")
+_SAME += ("h11", "hpack", "hyperframe", "scramp", "bcrypt", "pyyaml", "wcwidth", "mcp", "httpx", "pyrage")
 # pip evaluates the markers of dependencies for this system, whatever --platform says
 _ONLY_WINDOWS = ("pywin32-ctypes==0.2.3", "colorama==0.4.6", "pywin32==312")
 

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...model.paths import identify_path
+from ...model.paths import identify_path, make_relative_path
 from ...records.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ class CanonicalPaths:
         if known is None:
             real_path = Path(identify_path(directory or "."))
             top = next((path for path in (real_path, *real_path.parents) if (path / ".git").exists()), None)
-            known = real_path.as_posix() if top is None else real_path.relative_to(top).as_posix()
+            known = Path(real_path if top is None else make_relative_path(real_path, top)).as_posix()
             known = "" if known == "." else f"{known.rstrip('/')}/"
             self._directories[directory] = known
         return known

@@ -11,6 +11,7 @@ from base64 import urlsafe_b64encode
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ...model.paths import make_relative_path
 from ...system.files.descriptor import read_blocking
 from ...system.files.reading import open_no_follow, read_regular_file
 
@@ -52,7 +53,7 @@ class InstalledFiles:
     def _has(self, path: Path) -> bool:
         for above in path.parents:
             if above.name in _DIRECTORIES:
-                expected = self._of(above).get(path.relative_to(above).as_posix())
+                expected = self._of(above).get(Path(make_relative_path(path, above)).as_posix())
                 return expected is not None and _digest(path, expected[0]) == expected
             if above.name == "test" and (above.parent / "sysconfig.py").is_file():
                 return True

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ....errors import CorruptError, DeadlineError, FallbackWarning, PlatformError, StoreError
 from ....flow import Deadline
 from ....model import Ref, Secret
+from ....model.paths import identify_path
 from ....model.ref import DEMO_SERVICE, VAULT_KEYS_SERVICE, make_temporary_service
 from ....model.reference import Reference
 from ....model.settings import HISTORY, HOME, INTERACTIVE, PREFIX, SERVICE, STORE, Settings
@@ -78,7 +79,7 @@ class ExampleProject:
             session.run(self._operations.get(self._refs[0]))
         named_store = session.settings.named_store  # with its address, if it has one
         self._chosen = self.store if self._has_vault or named_store is None else named_store
-        self._folder = Path(gettempdir()).resolve() / f"factorywager-demo-{os.urandom(8).hex()}"
+        self._folder = Path(identify_path(gettempdir())) / f"factorywager-demo-{os.urandom(8).hex()}"
         self._project = self._folder / "blog"
         self._home = self._folder / "home"
 

@@ -11,6 +11,7 @@ from ....cli.results import Result
 from ....errors import ArgumentValueError, NotFoundError
 from ....flow import Deadline
 from ....matching.vectorscan import load_engine
+from ....model.paths import make_relative_path
 from ....model.plurals import format_count
 from ....system.files.descriptor import FileErrors, read_into
 from ....system.files.reading import FileKind, read_user_file_flow
@@ -71,7 +72,7 @@ def _relative_to_work_tree(path: str) -> str:
     absolute = Path(path).absolute()
     for top in absolute.parents:
         if (top / ".git").exists():
-            return f"./{absolute.relative_to(top).as_posix()}"
+            return f"./{Path(make_relative_path(absolute, top)).as_posix()}"
     return str(absolute)
 
 

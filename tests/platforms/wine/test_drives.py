@@ -1,0 +1,126 @@
+"""A project behind a link to a second drive, a file that is named on that drive, and paths in another case."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from harness.platforms.windows_project import WindowsProject
+from harness.platforms.wine import Wine
+
+pytestmark = pytest.mark.long  # Windows starts slowly
+
+TOKEN = "tok_9fj3Kd82mfLq0zXw7Vb1"
+NEW_TOKEN = "tok_Lq0zXw7Vb19fj3Kd82mf"
+DOTENV = f"API_TOKEN={TOKEN}\nPORT=3000\n"
+_END = "--- status "
+# The commands share one start of Python.  `run` ends its process, so it gets its own.
+_DRIVER = f"""\
+import json, os, subprocess, sys
+from factorywager.cli.main import main
+os.dup2(1, 2)
+for directory, *words in json.loads(sys.argv[1]):
+    os.chdir(directory)
+    is_run = words[0] == "run"
+    status = subprocess.call([sys.executable, "-m", "factorywager", *words]) if is_run else main(words)
+    sys.stderr.flush()
+    print({_END!r} + str(status) + ";", flush=True)
+"""
+_RENAME_RECORD = r"""
+import sys
+from factorywager.flow import Deadline, blocking
+from factorywager.model import Ref
+from factorywager.stores.credential_manager.store import CredentialManagerStore
+from factorywager.stores.store import PLAIN, Terms
+store, terms = CredentialManagerStore(), Terms(Deadline(60), False)
+old, new = (Ref("com.factorywager.team", folder + r"\factorywager.team") for folder in sys.argv[1:])
+value = blocking.run(store.get(old, terms))
+blocking.run(store.delete(old, terms))
+blocking.run(store.set(new, value, terms, PLAIN))
+"""
+
+
+class Computer(WindowsProject):
+    r"""``C:\Code`` is a link to ``D:\Code``. The store is the default one, Credential Manager."""
+
+    def __init__(self, wine: Wine, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        super().__init__(wine, directory, monkeypatch)
+        (self.local / "factorywager" / "default-store").unlink()
+        self.code = directory / "second" / "Code"
+        self.code.mkdir(parents=True)
+        self.links = {wine.prefix / "dosdevices" / "d:": self.code.parent, wine.prefix / "drive_c" / "Code": self.code}
+        for link, target in self.links.items():
+            link.symlink_to(target)
+
+    def create_project(self, name: str) -> Path:
+        folder = self.code / name
+        folder.mkdir()
+        (folder / ".env").write_text(DOTENV)
+        (folder / "app.py").write_text("import os\nprint(os.environ['API_TOKEN'], os.getcwd())\n")
+        return folder
+
+    def run_steps(self, *steps: tuple[str, str], status: int = 0) -> list[str]:
+        """Run each command line in its directory, and return what it printed."""
+        lines = [[directory, *line.split()] for directory, line in steps]
+        done = self.wine.python("-c", _DRIVER, json.dumps(lines), env=self.env)
+        *results, _ = done.out.decode().replace("\r", "").split(f"{_END}{status};\n")
+        assert len(results) == len(steps), done.out.decode() + done.err
+        return results
+
+
+@pytest.fixture
+def computer(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Computer]:
+    computer = Computer(wine, tmp_path, monkeypatch)
+    yield computer
+    for link in computer.links:
+        link.unlink()
+
+
+@pytest.mark.smoke
+def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> None:
+    blog = computer.create_project("Blog")
+    api = computer.create_project("Api")
+    linked = r"C:\Code\Blog"
+    lower = r"d:\code\blog"
+    imported, *_, ran, imported_elsewhere = computer.run_steps(
+        (linked, "import --yes"),
+        (linked, "check"),
+        (linked, "team init alice"),
+        (linked.lower(), "allow"),
+        (lower, "team push --yes"),
+        (linked.lower(), f"set API_TOKEN {NEW_TOKEN} --yes"),
+        (linked.lower(), "team push --yes"),
+        (r"D:\Code\Blog", "team pull --yes"),
+        (linked, "status"),
+        (linked, "scan ."),
+        (linked, f"run -- {computer.python} app.py"),
+        ("C:\\", r"import --yes d:\code\api\.env"),
+    )
+    assert (" in .env" in imported, "D:" in imported) == (True, False), imported
+    assert ran.splitlines()[-1] == f"{NEW_TOKEN} {linked}"
+    assert "Moved 1 secret" in imported_elsewhere
+    assert [TOKEN in (folder / ".env").read_text() for folder in (blog, api)] == [False, False]
+    computer.run_steps((linked, "import --undo"), ("C:\\", r"import --undo \\?\D:\Code\Api\.env"))
+    assert (blog / ".env").read_text() == DOTENV
+    assert (api / ".env").read_text() == DOTENV
+
+
+@pytest.mark.parametrize("typed", [r"c:\code\{}", r"d:\code\{}"], ids=["link", "case"])
+def test_a_trusted_key_that_1_5_recorded_as_typed_is_found(computer: Computer, typed: str) -> None:
+    name = f"Shop{typed[0].upper()}"
+    real = rf"D:\Code\{name}"
+    shop = computer.create_project(name)
+    other = computer.create_project(f"Other{name}")
+    computer.run_steps((real, "team init alice"), (rf"D:\Code\{other.name}", "team init alice"))
+    done = computer.wine.python("-c", _RENAME_RECORD, real, typed.format(name.lower()), env=computer.env)
+    assert done.status == 0, done
+    own = (shop / "factorywager.team").read_bytes()
+    shutil.copy(other / "factorywager.team", shop)
+    (rejected,) = computer.run_steps((real, "team list"), status=7)
+    assert "may have been replaced" in rejected
+    (shop / "factorywager.team").write_bytes(own)
+    computer.run_steps((real, "--store team set token made-up --yes"))
