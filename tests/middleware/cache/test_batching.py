@@ -12,6 +12,7 @@ from jeepney.low_level import HeaderFields, Message, Parser
 
 from factorywager import AsyncSecrets, Secrets
 from factorywager.errors import DeadlineError
+from factorywager.stores.secret_service import messages
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.system.bus.wire.conversation import MAX_PENDING_CALLS, Router
 from harness.caller import Caller, in_threads
@@ -147,6 +148,28 @@ def test_a_thousand_objects_share_a_connection(keyring: GnomeKeyring, store: Sec
         assert link is store._connections.find(asyncio.get_running_loop()), "closing the others has closed it"
         await first.aclose()
         assert link.bus.closed
+
+    asyncio.run(main())
+
+
+def test_a_read_is_sent_if_the_bus_empties_before_it_queues(store: SecretServiceStore) -> None:
+    """All replies can arrive in the one turn of the loop between finding the bus full and joining its queue."""
+
+    async def main() -> None:
+        secrets = AsyncSecrets(store, interactive=False, timeout=20)
+        await secrets.get_many(SERVICE, NAMES)
+        loop = asyncio.get_running_loop()
+        link = store._connections.find(loop)
+        _, exchange = link.bus.router.send([messages.greeting()] * MAX_PENDING_CALLS)
+        send_batches = link.reads._send_batches
+
+        def send_while_full(loop: asyncio.AbstractEventLoop) -> None:
+            send_batches(loop)
+            link.bus.forget(exchange)
+
+        link.reads._send_batches = send_while_full
+        assert await secrets.get(SERVICE, NAMES[0]) == NAMES[0]
+        await secrets.aclose()
 
     asyncio.run(main())
 

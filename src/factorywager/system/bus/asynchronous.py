@@ -104,6 +104,7 @@ class AsyncBus(Bus):
         """Wait behind the tasks that came before, until the bus accepts so many more calls from us; then `send`."""
         wakeup = Wakeup(self._loop)
         self._queue.append((wakeup, calls))
+        self._wake_waiters()  # the last reply may have come since the caller found no room
         try:
             await wakeup.wait(deadline, NO_RESPONSE_MESSAGE)
         except BaseException:
