@@ -147,7 +147,8 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
     manifest = naming.find_manifest(session)
     if manifest is None or not manifest.members:
         return
-    for variable in filter(None, (naming.find_variable(session, ref) for ref in refs)):
+    at_root = [ref for ref in refs if ref.service in manifest.services]
+    for variable in filter(None, (naming.find_variable(session, ref) for ref in at_root)):
         apps = [format_path(app.directory) for app in naming.list_apps_declaring(session, variable)]
         if apps:
             session.output.warning(

@@ -85,6 +85,9 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     with open_backup(path, partial(load_identities, session, path, options.key)) as backup:
         restorer.restore(backup)
         created_at = backup.head.made
+    for ref, outcome in restorer.outcomes.items():
+        if outcome not in (RestoreOutcome.RESTORED, RestoreOutcome.REPLACED):  # the vault merges a service at once
+            session.changes.entries.pop((session.store, ref), None)
     counts = Counter(restorer.outcomes.values())
     entries: list[EntryMerged] = [
         {"fate": outcome.value, "service": ref.service, "name": ref.name} for ref, outcome in restorer.outcomes.items()
