@@ -58,7 +58,7 @@ def add_variables(
     """Add the values that `run` would read for these variables, and return the variables that have one.
 
     Args:
-        warn: if given, a missing value is only a warning, as it is for a member of a monorepo.
+        warn: if given, a missing or untrusted value is only a warning, as it is for a member of a monorepo.
 
     Raises:
         FactoryWagerError: what `run` raises if a value is missing or cannot be read.
@@ -77,6 +77,10 @@ def add_variables(
             if warn is None:
                 raise
             warn(f"{format_path(resolver.project.directory)}: {error.message}")
+        except AccessDeniedError as error:
+            if warn is None or resolver.is_allowed():
+                raise
+            warn(f"{format_path(resolver.project.directory)}: {error.message}; run `fw allow` there to forward more")
         for service in manifest.services:
             yield from list_stored(snapshot, operations, service)
         for name, outcome in outcomes.items():

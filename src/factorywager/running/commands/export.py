@@ -310,6 +310,10 @@ def _unset(session: Session, options: Options, selection: VariableSelection) -> 
         from ...project.dotenv.lines import is_reference_variable
 
         names += filter(is_reference_variable, os.environ)
+        for member in selection.resolver.open_members():  # the root of a monorepo exports its apps' variables too
+            with closing(member):
+                in_app = [name for name in member.manifest.declarations if name in os.environ]
+            names += [name for name in in_app if name not in names and name not in options.besides]
     reserved = select_reserved(options.format, names)
     names = [name for name in names if name not in reserved]
     return (

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....cli.results import Table
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_manifest, format_command_argument
+from ....cli.secrets.naming import find_manifest, find_project, format_command_argument
 from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED_STORE
 from ....model.shell import quote_argument
@@ -91,8 +91,9 @@ def summarize_scan(session: Session, report: ScanReport, *, is_partial: bool, ve
 
 def _count_foreign(session: Session, report: ScanReport) -> str:
     """Why the summary counts more secrets than the project has; empty if it does not."""
-    manifest = None if report.findings else find_manifest(session)
-    foreign = 0 if manifest is None else sum(ref.service not in manifest.services for ref in report.searched_for)
+    if report.findings or find_manifest(session) is None:
+        return ""
+    foreign = sum(find_project(session, ref.service) is None for ref in report.searched_for)
     return f"includes {format_count(foreign, 'secret')} from outside this project" if foreign else ""
 
 
