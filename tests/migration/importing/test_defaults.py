@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from factorywager.project.dotenv.defaults import has_default
+from factorywager.project.dotenv.defaults import find_defaults
 from harness.command_line import CommandLine
 from migration.importing.workshop import DJANGO, SECRET, find_reference, import_files, read_manifest, run_env, write
 
@@ -42,7 +42,14 @@ TESTING = {"APP_ENV": "test"}
     ],
 )
 def test_what_counts_as_a_default(path: str, text: str, expected: bool) -> None:
-    assert has_default(f"/shop/{path}", "/shop", text, "DB") is expected
+    assert ("DB" in find_defaults(f"/shop/{path}", "/shop", text)) is expected
+
+
+def test_one_file_gives_defaults_to_several_variables() -> None:
+    code = 'if (!process.env.A && !process.env.B) { process.env.A = "a"; process.env.B = "b"; process.env.C = "c" }'
+    assert find_defaults("/shop/app.js", "/shop", code) == {"A", "B"}
+    script = '[ -z "$A" ] && [ -z "$C" ] && A=a; echo ${B:-${D:-d}}; E=e'
+    assert find_defaults("/shop/test.sh", "/shop", script) == {"A", "B", "D"}
 
 
 @pytest.mark.parametrize(("path", "is_listed"), [("conftest.py", False), ("backend/tests/unit/conftest.py", True)])

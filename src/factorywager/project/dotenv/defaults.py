@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections import deque
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from ...model.paths import format_path
@@ -39,19 +39,20 @@ _READ_WITH_FALLBACK: Final = (
     r"""(?:(?:[gG]etenv|environ\.get|ENV\.fetch)\(\s*["']NAME["']\s*(?:,|\)\s*(?:or\b|\?:))"""
     r"""|VARIABLE\s*(?:\|\||\?\?))(?!\s*(?:""|''|None\b))"""
 )
-_IN_CODE: Final = (
-    r"""environ\.setdefault\(\s*["']NAME["']""",
-    r"VARIABLE\s*(?:\?\?|\|\|)=",
+_IN_CODE: Final = (r"""environ\.setdefault\(\s*["']NAME["']""", r"VARIABLE\s*(?:\?\?|\|\|)=")
+_CONDITIONAL_ASSIGNMENTS: Final = (
     r"ASSIGNS\s*[^\n]{0,80}READS_OR",
     r"ASSIGNS[^\n]{0,200}\b(?:if|unless)\b[^\n]{0,80}\bNAME\b",
     r"\b(?:if|unless)\b(?:(?!delete|pop|[uU]nset)[^\n]){0,80}\bNAME\b(?:(?!delete|pop|[uU]nset).){0,160}?ASSIGNS",
 )
+_REACH: Final = 600  # characters on each side of an assignment; more than those patterns span
 _IN_SCRIPT: Final = (
     r"\$\{NAME:?[-=](?!\})",  # a shell
-    r"-z\s+\W{1,4}NAME\b.{0,120}?\bNAME=",
+    r"-z\s+\W{1,4}NAME\b.{0,120}?\b\1=",
     r"\bNAME\s*\?=",  # make
     r"""<(?:env|server)\s[^>]{0,200}\bname=["']NAME["']""",  # PHPUnit
-    r"\bD:(?:R:)?NAME\s*=|\bNAME\s*=[^\n]{0,300}skip_if_set",  # pytest-env
+    r"\bD:(?:R:)?NAME\s*=",  # pytest-env
+    r"\bNAME\s*=[^\n]{0,300}skip_if_set",
     r"\{env:NAME:[^}]",  # tox
 )
 _IN_COMPOSE: Final = r"(?<!\$)\$\{NAME:?-(?!\})"
@@ -72,19 +73,44 @@ def is_served_by_dotenv(path: str, imported: Collection[str]) -> bool:
     return path.endswith(YAML_SUFFIXES) and os.path.join(os.path.dirname(path), ".env") in imported
 
 
-def has_default(path: str, directory: str, text: str, name: str) -> bool:
-    """Whether a file's text gives a variable a default.  In a test, so does reading it with a fallback."""
+def find_defaults(path: str, directory: str, text: str) -> set[str]:
+    """The variables to which a file's text gives a default.  In a test, so does reading one with a fallback."""
     text = remove_comments(text)
     if path.endswith(YAML_SUFFIXES):
         is_compose = re.search("(?m)^services:", text) is not None and not os.path.basename(path).startswith(".")
-        return is_compose and re.search(_IN_COMPOSE.replace("NAME", re.escape(name)), text) is not None
-    patterns = list(_IN_CODE if path.endswith(CODE_SUFFIXES) else _IN_SCRIPT)
-    if path.endswith(CODE_SUFFIXES):
-        patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
-        patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
-    pattern = "|".join(patterns).replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READ_WITH_FALLBACK)
-    pattern = pattern.replace("VARIABLE", _VARIABLE).replace("NAME", re.escape(name))
-    return re.search(pattern, text, re.DOTALL) is not None
+        return _collect_names([_IN_COMPOSE], text) if is_compose else set()
+    if not path.endswith(CODE_SUFFIXES):
+        return _collect_names(_IN_SCRIPT, text)
+    patterns = list(_IN_CODE)
+    patterns += [_READ_WITH_FALLBACK] if is_test_path(path, directory) else []
+    patterns += [_ROW] if re.search(_APPLIES_TABLE, text) else []
+    assigned = {name for name, offset in _find_names(_ASSIGNS, text) if _is_conditional(name, text, offset)}
+    return _collect_names(patterns, text) | assigned
+
+
+def _collect_names(patterns: Iterable[str], text: str) -> set[str]:
+    return {name for pattern in patterns for name, _ in _find_names(pattern, text)}
+
+
+def _find_names(pattern: str, text: str) -> Iterator[tuple[str, int]]:
+    """Yield the variable and the offset of each match. Matches may overlap."""
+    expanded = _expand_pattern(pattern, r"(\w+)")
+    for match in re.finditer(f"(?={expanded})", text, re.DOTALL):
+        yield "".join(match.groups("")), match.start()
+
+
+def _is_conditional(name: str, text: str, offset: int) -> bool:
+    """Whether the assignment at an offset depends on the variable's own value."""
+    # The name goes in front of the text and not into the pattern, because compiling that takes milliseconds.
+    expanded = _expand_pattern("|".join(_CONDITIONAL_ASSIGNMENTS), "(?P=name)")
+    nearby = text[max(offset - _REACH, 0) : offset + _REACH]
+    return re.match(rf"(?P<name>\w+)\n.*?(?:{expanded})", f"{name}\n{nearby}", re.DOTALL) is not None
+
+
+def _expand_pattern(pattern: str, name: str) -> str:
+    """Replace a pattern's placeholders, with an expression for the variable's name."""
+    pattern = pattern.replace("ASSIGNS", _ASSIGNS).replace("READS_OR", _READ_WITH_FALLBACK)
+    return pattern.replace("VARIABLE", _VARIABLE).replace("NAME", name)
 
 
 def find_files_with_defaults(folder: str, names: Collection[str], imported: Collection[str]) -> list[str]:
@@ -146,7 +172,9 @@ def _search_by_name(folder: str, names: Collection[str], imported: Collection[st
         if not pending:
             break
         text = "" if is_served_by_dotenv(path, imported) else read_source(path)
-        for name in [name for name in pending if name in text and has_default(path, folder, text, name)]:
+        if not any(name in text for name in pending):
+            continue
+        for name in pending & find_defaults(path, folder, text):
             if applies_to_tests(path, folder):
                 found[name] = path
                 pending.remove(name)

@@ -102,6 +102,7 @@ class DotenvLayout:
         self.profiles: Sequence[str] = ()  # the selected ones, weakest first; set it before any other use
         self.entry_profiles: dict[str, str] = {}  # the strongest profile with an entry, once `inventory` has looked
         self._sources: dict[str, str] = {}
+        self._defaults: dict[str, set[str]] = {}  # the variables that each of those files gives a default
         self._is_unread: dict[str, bool] = {}
 
     @cached_property
@@ -281,11 +282,14 @@ class DotenvLayout:
                 self._sources[path] = read_source(path)
         if not (paths := [path for path in dict.fromkeys(paths) if name in self._sources[path]]):
             return []
-        from .defaults import has_default, is_served_by_dotenv
+        from .defaults import find_defaults, is_served_by_dotenv
 
         imported_paths = [*map(self.resolve_path, self.table.files)]
         paths = [path for path in paths if may_set_defaults(path) and not is_served_by_dotenv(path, imported_paths)]
-        return [path for path in paths if has_default(path, self.table.directory, self._sources[path], name)]
+        for path in paths:
+            if path not in self._defaults:
+                self._defaults[path] = find_defaults(path, self.table.directory, self._sources[path])
+        return [path for path in paths if name in self._defaults[path]]
 
     def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""

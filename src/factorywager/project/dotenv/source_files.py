@@ -28,7 +28,7 @@ _COMMENT: Final = r"(?m)^[ \t]*(?:#|//|;)[^\n]*|<!--.{0,2000}?-->"
 
 
 def may_set_defaults(path: str) -> bool:
-    """Whether a file is of a kind that `defaults.has_default` understands."""
+    """Whether a file is of a kind that `defaults.find_defaults` understands."""
     return path.endswith(CODE_SUFFIXES + _SCRIPT_SUFFIXES + YAML_SUFFIXES) and not path.endswith("Dockerfile")
 
 
