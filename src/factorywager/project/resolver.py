@@ -161,7 +161,9 @@ class Resolver:
         self, kind: type[Resolver], project: Project, operations: Operations, allowed: Callable[[], bool]
     ) -> Resolver:
         environment, timeout, settings = self._environment, self._timeout, self._settings
-        return kind(project, operations, environment=environment, timeout=timeout, allowed=allowed, settings=settings)
+        other = kind(project, operations, environment=environment, timeout=timeout, allowed=allowed, settings=settings)
+        other._sources.team_stores = self._sources.team_stores
+        return other
 
     def open_members(self) -> Iterator[Resolver]:
         """Resolvers for the imported apps below this project's folder; the caller closes each.
@@ -525,7 +527,9 @@ class Resolver:
                 and not is_extracted
                 and not conversion.is_delivered_as_stored(declaration)
             ):
-                value = _replace_value(value, conversion.extract_value(declaration, _copy_bytes(value)))
+                extracted = conversion.extract_value(declaration, _copy_bytes(value))
+                value.wipe()
+                value = Secret(extracted)
             if not conversion.accepts_any_text(declaration) or not _is_plain_text(value):
                 conversion.validate_value(declaration, _copy_bytes(value))
                 if "jwt" in declaration.type:
@@ -583,11 +587,6 @@ def _has_reference(value: Secret) -> bool:
 def _copy_bytes(value: Secret) -> bytes:
     with value.bytes as view:
         return bytes(view)
-
-
-def _replace_value(value: Secret, raw: bytes) -> Secret:
-    value.wipe()
-    return Secret(raw)
 
 
 def _is_plain_text(value: Secret) -> bool:

@@ -159,6 +159,10 @@ class Registry:
         others = [*self.list_command_providers(), *(each.name for each in self.list_installed())]
         return (*BUILT_IN_NAMES, *(name for name in dict.fromkeys(others) if name not in BUILT_IN_NAMES))
 
+    def has_name(self, name: str) -> bool:
+        """Whether it is one of `names`. A built-in one is found without reading the metadata of packages."""
+        return name in BUILT_IN_NAMES or name in self.names()
+
     def built_in(self) -> Sequence[BuiltInProvider]:
         return list(self._built_in.values())
 
@@ -269,7 +273,7 @@ def open_store_by_name(name: str, source: str = "a reference", settings: Setting
 
     .. versionadded:: 1.4
     """
-    if name not in PROVIDERS.names() or name == AUTO:
+    if name == AUTO or not PROVIDERS.has_name(name):
         raise ArgumentValueError(
             f"unknown store in {source}",
             hint=_suggest_store(name, [each for each in PROVIDERS.names() if each != AUTO]),

@@ -21,6 +21,7 @@ from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource,
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
+    from ...stores.store import Store
     from ...system.programs import ProjectCommandRunner
     from ..project import Project
     from .lease_source import LeaseProvider
@@ -49,6 +50,8 @@ class ProjectSources:
         self._settings = settings
         self._leases = leases
         self._stores: dict[str, StoreSource] = {}
+        # By address, shared with the other folders and profiles. Each may close one: it reopens on its next use.
+        self.team_stores: dict[str, Store] = {}
         self.served_path: str | None = None  # see `Resolver.exclude_served_file`
 
     def open_all(self, *, ask: bool, update_cache: bool = False) -> Mapping[str, Source]:
@@ -316,21 +319,24 @@ class ProjectSources:
     def _open_provider(self, name: str, kind: str) -> Operations:
         from ...stores.provider import find_store_address
         from ...stores.registry import PROVIDERS, open_store_by_name
-        from ..manifest.problem import suggest_similar
 
-        kinds = ["store", *sorted(READ_ONLY_KINDS), *PROVIDERS.names()]
-        if kind not in kinds:
+        if not PROVIDERS.has_name(kind):
+            from ..manifest.problem import suggest_similar
+
+            kinds = ["store", *sorted(READ_ONLY_KINDS), *PROVIDERS.names()]
             hint = suggest_similar(kind, kinds) or f"choose from: {', '.join(kinds)}"
             raise ArgumentValueError(f"source {name} has the unknown kind {kind!r}", hint=hint)
         settings = self._settings or Settings.current()
-        if kind == "team" and not find_store_address(kind, settings):
-            from ...stores.team import storage
+        if kind != "team" or find_store_address(kind, settings):
+            return self._operations.on(open_store_by_name(kind, f"the source {name}", settings))
+        from ...stores.team import storage
 
-            where = storage.format_store_name(self._project.directory)
-            if self._project.branch:  # the file is on that branch too, so no search finds it
-                where = f"{kind}://{self._project.root}"
-            settings = settings.under(store=where)
-        return self._operations.on(open_store_by_name(kind, f"the source {name}", settings))
+        where = storage.format_store_name(self._project.directory)
+        if self._project.branch:  # the file is on that branch too, so no search finds it
+            where = f"{kind}://{self._project.root}"
+        if where not in self.team_stores:
+            self.team_stores[where] = open_store_by_name(kind, f"the source {name}", settings.under(store=where))
+        return self._operations.on(self.team_stores[where])
 
 
 _DEFAULT_IDENTITY: Final = "store:age-identity"  # decrypts an age file whose source sets no identity

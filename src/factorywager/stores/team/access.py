@@ -29,6 +29,7 @@ from .file import (
     TEAM_FILE_NAME,
     LineNames,
     TeamFileContents,
+    TeamLine,
     decode_keys,
     decode_team_file,
     encode_team_file,
@@ -63,7 +64,7 @@ class TeamAccess:
         self._settings = settings
         self._make_key_store = key_store
         self._key_store: StoreChoice | None = None
-        self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str] | None = None
+        self._opened: tuple[tuple[bytes, ...], Mapping[str, LockedBuffer], str, set[TeamLine]] | None = None
         self._parsed: tuple[bytes, TeamFileContents] | None = None  # the file as it was last read, still encrypted
         self._opened_path = ""
         self._trusted_keys: TrustedKeys | None = None  # a machine without a store of its own has none
@@ -104,7 +105,7 @@ class TeamAccess:
             keys, public = yield Work(lambda: _decrypt_team_keys(contents, identities), terms.deadline)
             self._trusted_keys = yield from self._check_trusted_keys(path, list(keys), terms)
             self._opened_path = path
-            self._opened = contents.envelopes, keys, public
+            self._opened = contents.envelopes, keys, public, set()
         return UnlockedTeamFile(raw, contents, *self._opened[1:])
 
     def write(
@@ -172,7 +173,7 @@ class TeamAccess:
                         f"copy",
                         store=STORE,
                     ) from None
-            current = UnlockedTeamFile(raw, contents, keys, public)
+            current = UnlockedTeamFile(raw, contents, keys, public, set())
             intact = {names: lines for names, lines in contents.lines.items() if current.is_intact(lines)}
             intact_committed = {
                 names: lines for names, lines in committed_contents.lines.items() if current.is_intact(lines)

@@ -109,7 +109,7 @@ class TeamAdmin:
         if self._dry_run or public is None:
             return
         key = new_key()
-        opened = UnlockedTeamFile(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public)
+        opened = UnlockedTeamFile(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public, set())
         line = opened.build_replacement(TeamLine((name,), by=name, public=public))
         yield from self._access.create(
             encrypt_keys_to_members(opened.contents.with_lines([line]), [key], [line]), terms

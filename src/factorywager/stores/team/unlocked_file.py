@@ -36,12 +36,14 @@ class UnlockedTeamFile(NamedTuple):
         contents: its parsed contents.
         keys: the team's keys by ID, the current one first.
         public: the member's own public key.
+        authentic: the lines that these keys have already decrypted.
     """
 
     raw: bytes
     contents: TeamFileContents
     keys: Mapping[str, LockedBuffer]
     public: str
+    authentic: set[TeamLine]
 
     @property
     def key(self) -> LockedBuffer:
@@ -54,8 +56,7 @@ class UnlockedTeamFile(NamedTuple):
         Raises:
             CorruptError: one is damaged, or from an outsider.
         """
-        for line in self.contents.lines.get(names, ()):
-            self.decrypt(line).wipe()  # also one that only records a removal, or what it replaces
+        self._authenticate(self.contents.lines.get(names, ()))  # also one that only records a removal, or is replaced
         return self.contents.current_lines(names, next(iter(self.keys)))
 
     def decrypt(self, line: TeamLine) -> LockedBuffer:
@@ -77,11 +78,17 @@ class UnlockedTeamFile(NamedTuple):
     def is_intact(self, lines: Iterable[TeamLine]) -> bool:
         """Whether all of these lines can be read."""
         try:
-            for line in lines:
-                self.decrypt(line).wipe()
+            self._authenticate(lines)
         except CorruptError:
             return False
         return True
+
+    def _authenticate(self, lines: Iterable[TeamLine]) -> None:
+        """Raise what `decrypt` would raise for these lines."""
+        for line in lines:
+            if line not in self.authentic:
+                self.decrypt(line).wipe()
+                self.authentic.add(line)
 
     def uses_current_key(self, line: TeamLine) -> bool:
         """Return whether a line is encrypted with the current key, so that no removed member can have
@@ -117,10 +124,7 @@ class UnlockedTeamFile(NamedTuple):
         """The parts of the file that cannot be read."""
         found = [f"line {number} of {TEAM_FILE_NAME} is damaged" for number in self.contents.damaged]
         for names, lines in self.contents.lines.items():
-            try:
-                for line in lines:
-                    self.decrypt(line).wipe()
-            except CorruptError:
+            if not self.is_intact(lines):
                 found.append(f"{'/'.join(names)} is damaged")
         return found
 
