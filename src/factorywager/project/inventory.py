@@ -15,14 +15,16 @@ from ..model import Info, Ref, Secret
 from ..model.settings import FORWARDED_STORE, Settings
 from .dotenv.lines import get_shadowed_entry_name
 from .dotenv.values import is_sample
-from .manifest.compiled import READ_ONLY_KINDS, Declaration
+from .manifest.compiled import READ_ONLY_KINDS, Declaration, Manifest
 from .outcome import wipe_outcomes
 from .sources.source import Source
 from .sources.store_source import StoreSource
 
 if TYPE_CHECKING:
     from ..operations import Operations
+    from .known_copies import CopyDates
     from .resolver import Resolver
+    from .team_copies import EntryPair
 
 PlaceKind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
 
@@ -63,19 +65,30 @@ class ValueLocation(NamedTuple):
         return self.declaration.variable
 
 
+class _Entry(NamedTuple):
+    ref: Ref
+    info: Info
+    is_protected: bool
+    error: FactoryWagerError | None
+
+
 class Inventory:
     """The result of `take_inventory`. The caller closes it.
 
     Attributes:
         resolvers: one for each folder and profile, the selected one first.
         places: in the same order, then by variable, then strongest first. An inherited entry is listed once.
+        distinct: for each resolver's manifest, the variables whose places differ from those in every earlier one.
     """
 
     def __init__(self, resolver: Resolver) -> None:
         self.resolvers = [resolver]
         self.places: list[ValueLocation] = []
+        self.distinct: dict[Manifest, list[str]] = {}
+        self._seen: set[tuple[object, ...]] = set()
         self._by_variable: dict[str, dict[object, ValueLocation]] = {}
         self._listed: dict[tuple[object, str], dict[str, Info] | None] = {}
+        self._entries: dict[tuple[object, str], dict[str, _Entry | None]] = {}  # both by store and service
 
     @property
     def failures(self) -> list[ValueLocation]:
@@ -134,9 +147,21 @@ class Inventory:
     def _add(self, places: Sequence[ValueLocation]) -> None:
         for place in places:
             known = self._by_variable.setdefault(place.variable, {})
-            key = place.description if place.operations is None else (place.operations.name, place.ref)
-            if known.setdefault(key, place) is place:
+            if known.setdefault(_identify_place(place), place) is place:
                 self.places.append(place)
+
+    def _keep_distinct(
+        self, resolver: Resolver, by_variable: Mapping[str, list[ValueLocation]]
+    ) -> dict[str, list[ValueLocation]]:
+        """Drop the variables that have the same places in an earlier folder or profile, as most inherited ones do."""
+        new = {}
+        for name, places in by_variable.items():
+            key = (name, *map(_identify_place, places))
+            if key not in self._seen:
+                self._seen.add(key)
+                new[name] = places
+        self.distinct[resolver.manifest] = list(new)
+        return new
 
     def _add_places_of(self, resolver: Resolver, names: Collection[str] | None, callers_first: bool) -> Flow[None]:
         """Add the places of one folder and profile."""
@@ -153,20 +178,20 @@ class Inventory:
             to_query = to_query if is_selected else []  # the rest stays on the forwarding machine
         by_source: dict[tuple[str, str], list[ValueLocation]] = {}
         sources = resolver.open_sources()
-        for name in dict.fromkeys(item.source for each in to_query for item in each.chain):
-            declarations = [each for each in to_query if any(item.source == name for item in each.chain)]
+        chains = {each.variable: [item.source for item in each.chain] for each in to_query}
+        for name in dict.fromkeys(source for chain in chains.values() for source in chain):
+            declarations = [each for each in to_query if name in chains[each.variable]]
             for place in (yield from self._ask_source(resolver, sources[name], declarations, deadline)):
                 by_source.setdefault((name, place.variable), []).append(place)
-        for each in to_query:
-            found[each.variable] += [
-                location for item in each.chain for location in by_source.get((item.source, each.variable), ())
-            ]
+        for variable, chain in chains.items():
+            found[variable] += [place for source in chain for place in by_source.get((source, variable), ())]
         by_variable = {each.variable: [*found[each.variable], *_find_lines(resolver, each)] for each in wanted}
         for name, places in by_variable.items():
             entries = [place for place in places if place.kind == "store" and (place.ref or place.error)]
             resolver.dotenv.record_entries(name, [place.ref.service if place.ref else None for place in entries])
-        used = yield from _choose_used(resolver, by_variable)
-        for name, places in by_variable.items():
+        new = self._keep_distinct(resolver, by_variable)
+        used = yield from _choose_used(resolver, new)
+        for name, places in new.items():
             self._add([place._replace(is_used=place is used[name], is_selected=is_selected) for place in places])
 
     def _ask_source(
@@ -207,35 +232,58 @@ class Inventory:
         self, resolver: Resolver, source: StoreSource, wanted: Sequence[Declaration], deadline: Deadline
     ) -> Flow[list[ValueLocation]]:
         """Return the entries of a store that hold these variables, in the order in which `run` looks for them."""
-        candidates = [(each, ref) for each in wanted for ref in source.list_refs(each)]
-        if resolver.manifest.dotenvs:
-            shadowed = ((each, ref) for each in wanted for ref in source.list_usual_refs(each))
-            candidates += [(each, Ref(ref.service, get_shadowed_entry_name(ref.name))) for each, ref in shadowed]
-        by_service: dict[str, dict[str, None]] = {}
-        for _, ref in candidates:
-            by_service.setdefault(ref.service, {})[ref.name] = None
+        manifest = resolver.manifest
+        has_dotenvs = bool(manifest.dotenvs)
+        names_by_service: dict[str, dict[str, None]] = {}
+        usual = []
+        shadowed = []
+        for each in wanted:
+            names = manifest.list_names(each, source.name)
+            hidden = [get_shadowed_entry_name(names[0])] if has_dotenvs else []
+            for service in source.list_services(each):
+                names_by_service.setdefault(service, {}).update(dict.fromkeys(names + hidden))
+                usual.append((each, service, names))
+                shadowed.append((each, service, hidden))
         operations = source.operations.locked().until(deadline)
-        found: dict[Ref, tuple[Info, bool, FactoryWagerError | None]] = {}
-        for service, names in by_service.items():
-            infos, errors = yield from self._list_service(operations, service, list(names))
+        found: dict[str, Mapping[str, _Entry | None]] = {}
+        for service, wanted_names in names_by_service.items():
+            found[service] = yield from self._describe_entries(operations, service, wanted_names)
+        prefix = f"{source.name} ({operations.name}: "
+        return [
+            ValueLocation(
+                each,
+                "store",
+                f"{prefix}{entry.ref})",
+                resolver,
+                source,
+                source.operations,
+                entry.ref,
+                entry.info,
+                entry.is_protected,
+                error=entry.error,
+            )
+            for each, service, names in usual + shadowed
+            for name in names
+            if (entry := found[service][name]) is not None
+        ]
+
+    def _describe_entries(
+        self, operations: Operations, service: str, names: Collection[str]
+    ) -> Flow[Mapping[str, _Entry | None]]:
+        """Look up names; ``None`` for one that does not exist. The store is asked about each only once."""
+        known = self._entries.setdefault((operations.store, service), {})
+        if new := [name for name in names if name not in known]:
+            infos, errors = yield from self._list_service(operations, service, new)
             protected = {name for name, error in errors.items() if error.is_protected}
             quiet = operations.locked()
             quiet.interactive = False
             with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
                 protected.update((yield from quiet.find_protected(service, list(infos))))
+            known |= dict.fromkeys(new)
             for name, info in infos.items():
-                found[Ref(service, name)] = (info, name in protected, None if name in protected else errors.get(name))
-        places = []
-        for each, ref in candidates:
-            if ref in found:
-                info, is_protected, error = found[ref]
-                place = ValueLocation(each, "store", f"{source.name} ({operations.name}: {ref})", resolver, source)
-                places.append(
-                    place._replace(
-                        operations=source.operations, ref=ref, info=info, is_protected=is_protected, error=error
-                    )
-                )
-        return places
+                error = None if name in protected else errors.get(name)
+                known[name] = _Entry(Ref(service, name), info, name in protected, error)
+        return known
 
     def _list_service(
         self, operations: Operations, service: str, names: Sequence[str]
@@ -279,6 +327,10 @@ def take_inventory(
         inventory.close()
         raise
     return inventory
+
+
+def _identify_place(place: ValueLocation) -> object:
+    return place.description if place.operations is None else (place.operations.name, place.ref)
 
 
 def _find_caller_value(resolver: Resolver, declaration: Declaration) -> Iterator[ValueLocation]:
@@ -325,11 +377,16 @@ def _choose_used(
         from .team_copies import TeamCopies
 
         copies = TeamCopies(resolver.manifest, own_store, team_store, Settings.current().named_store)
-        pairs = [
-            (pair, team) for own, team in both for pair in copies.list_pairs(own.declaration) if pair.own == own.ref
-        ]
-        outdated = yield from copies.find_outdated([pair for pair, team in pairs if pair.team == team.ref])
-        inherited = yield from copies.find_inherited(team.declaration for pair, team in pairs if pair.team != team.ref)
+        dates: dict[EntryPair, CopyDates] = {}
+        inheriting = []
+        for own, team in both:
+            for pair in copies.list_pairs(own.declaration):
+                if pair.own == own.ref and pair.team == team.ref:
+                    dates[pair] = (own.info and own.info.modified, team.info and team.info.modified)
+                elif pair.own == own.ref:
+                    inheriting.append(team.declaration)
+        outdated = copies.list_outdated(dates)
+        inherited = yield from copies.find_inherited(inheriting)
         replaced = {pair.name for pair in (*outdated, *inherited)}
         used |= {team.variable: team for _, team in both if team.variable in replaced}
     return used

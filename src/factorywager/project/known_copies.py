@@ -7,7 +7,7 @@ entry.  It is a cache: without it, `run` uses the user's own value with a warnin
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from datetime import datetime
 from hashlib import blake2b
@@ -19,51 +19,56 @@ from ..model.home import records_directory
 from ..system.files.private import create_private, make_private_directory, try_remove
 
 ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
+CopyDates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's last changed
 
 _WRITTEN_SUFFIX: Final = ".written"  # ends the name of a record whose own entry has been written since
 
 
-def is_recorded(store: str, own: Ref) -> bool:
-    """Whether an entry has a record, and `mark_written` was not called for it since."""
-    return os.path.exists(_locate_record(store, own))
+def list_unrecorded(store: str, entries: Iterable[Ref]) -> set[Ref]:
+    """Return the entries that have no record, or for which `mark_written` was called since."""
+    return {own for own, path in locate_records(store, entries).items() if not os.path.exists(path)}
 
 
-def record_copy(store: str, own: Ref, modified: datetime, team_modified: datetime) -> None:
-    """Record that an entry and the team's have the same value."""
-    if find_changed_side(store, own, modified, team_modified) != "neither":
-        _write_record(store, own, modified.timestamp(), team_modified.timestamp())
+def record_copies(store: str, dates: Mapping[Ref, CopyDates]) -> None:
+    """Record that these entries have the same values as the team's. One that lacks a date is not recorded."""
+    for own, path in locate_records(store, dates).items():
+        modified, team_modified = dates[own]
+        if modified is not None and team_modified is not None and find_changed_side(path, dates[own]) != "neither":
+            _write_record(path, modified.timestamp(), team_modified.timestamp())
 
 
 def update_copy_date(store: str, own: Ref, old: datetime, new: datetime) -> None:
     """Keep the record of an entry that got a new date with the same value, as protecting it does."""
-    record = _read_record(_locate_record(store, own))
+    path = locate_records(store, [own])[own]
+    record = _read_record(path)
     if record is not None and record[0] == old.timestamp():
-        _write_record(store, own, new.timestamp(), record[1])
+        _write_record(path, new.timestamp(), record[1])
 
 
 def mark_written(store: str, entries: Iterable[Ref]) -> None:
     """Note that entries have changed.  A keyring's dates may not show that: they are whole seconds."""
-    for own in entries:
-        if (record := _read_record(_locate_record(store, own))) is not None:
-            _write_record(store, own, *record, suffix=_WRITTEN_SUFFIX)
+    for path in locate_records(store, entries).values():
+        if (record := _read_record(path)) is not None:
+            _write_record(path, *record, suffix=_WRITTEN_SUFFIX)
 
 
 def forget_copy(store: str, own: Ref) -> None:
     """Remove the record of an entry."""
-    try_remove(path := _locate_record(store, own))
-    try_remove(path + _WRITTEN_SUFFIX)
+    _remove_record(locate_records(store, [own])[own])
 
 
-def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modified: datetime | None) -> ChangedSide:
+def find_changed_side(path: str, dates: CopyDates) -> ChangedSide:
     """Return which of the two entries has changed since they were equal. A deleted entry has no date.
 
     The answer is ``unknown`` if both have, or if one is older than its record: it is from a backup or an old branch.
+
+    Args:
+        path: from `locate_records`.
     """
-    path = _locate_record(store, own)
     current = _read_record(path)
     if (record := current or _read_record(path + _WRITTEN_SUFFIX)) is None:
         return "unknown"
-    own_time, team_time = (float("inf") if each is None else each.timestamp() for each in (modified, team_modified))
+    own_time, team_time = (float("inf") if each is None else each.timestamp() for each in dates)
     if own_time < record[0] or team_time < record[1]:
         return "unknown"
     if current is not None and own_time == record[0]:
@@ -71,23 +76,30 @@ def find_changed_side(store: str, own: Ref, modified: datetime | None, team_modi
     return "own" if team_time == record[1] else "unknown"
 
 
+def locate_records(store: str, entries: Iterable[Ref]) -> dict[Ref, str]:
+    """Return the path of each entry's record, which may not exist."""
+    names = {own: blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest() for own in entries}
+    directory = records_directory("team-copies", "") if names else ""
+    return {own: directory + name for own, name in names.items()}
+
+
 def _read_record(path: str) -> tuple[float, float] | None:
     try:
-        with open(path, encoding="ascii") as file:
+        with open(path, "rb", buffering=0) as file:
             modified, team_modified = map(float, file.read().split())
     except (OSError, ValueError):
         return None
     return modified, team_modified
 
 
-def _write_record(store: str, own: Ref, modified: float, team_modified: float, suffix: str = "") -> None:
+def _write_record(path: str, modified: float, team_modified: float, suffix: str = "") -> None:
     with suppress(StoreError, OSError):
-        path = _locate_record(store, own)
         for directory in (os.path.dirname(os.path.dirname(path)), os.path.dirname(path)):
             make_private_directory(directory)
-        forget_copy(store, own)
+        _remove_record(path)
         create_private(path + suffix, f"{modified!r} {team_modified!r}".encode())
 
 
-def _locate_record(store: str, own: Ref) -> str:
-    return records_directory("team-copies", blake2b(repr((store, *own)).encode(), digest_size=12).hexdigest())
+def _remove_record(path: str) -> None:
+    try_remove(path)
+    try_remove(path + _WRITTEN_SUFFIX)

@@ -7,8 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
-from itertools import groupby
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from ..errors import FactoryWagerError
 from ..flow import Flow
@@ -21,12 +20,10 @@ from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import STORE, TEAM_FILE_NAME
 from . import known_copies, team_overrides
+from .known_copies import CopyDates
 from .manifest.compiled import Declaration, Manifest
-from .sources.store_source import StoreSource
 
 _REASON: Final = "compared with the team file"
-
-_Dates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's were last changed
 
 
 class EntryPair(NamedTuple):
@@ -79,13 +76,14 @@ class TeamCopies:
         """The entries that may hold a variable, strongest first; none unless its chain has both stores."""
         if declaration.foreign_entry is not None or declaration.compose is not None:
             return []
-        own, team = (self._list_refs(declaration, kind) for kind in ("store", STORE))
+        own, names = self._locate(declaration, "store")
+        team, shared_names = self._locate(declaration, STORE)
         if own and team and len(own) != len(team):  # one source names a single service, whatever the profile
             own, team = (own, [*team] * len(own)) if len(team) == 1 else ([*own] * len(team), team)
         return [
-            EntryPair(declaration.variable, ref, shared[0])
-            for refs, shared in zip(own, team, strict=False)
-            for ref in refs
+            EntryPair(declaration.variable, Ref(service, name), Ref(shared, shared_names[0]))
+            for service, shared in zip(own, team, strict=False)
+            for name in names
         ]
 
     def find_pair(self, ref: Ref, *, in_team: bool) -> EntryPair | None:
@@ -119,15 +117,17 @@ class TeamCopies:
             wipe_entries(team_values)
         equal = [pair for pair in same if same[pair]]
         if not self.own.unlocker.keys:  # reading dates takes time, which does not matter after a prompt
-            equal = [pair for pair in equal if not known_copies.is_recorded(self.own.name, pair.own)]
+            unrecorded = known_copies.list_unrecorded(self.own.name, (pair.own for pair in equal))
+            equal = [pair for pair in equal if pair.own in unrecorded]
         yield from self.record_copies(equal)
-        others = [pair for pair in both if not same.get(pair)]
-        dates, found = (yield from self._read_dates(others)), []
-        for pair in others:
-            is_protected = yield from self.is_protected(pair)
-            if pair in same or (is_protected and self._find_changed(pair, dates[pair]) != "neither"):
-                found.append(self._describe(pair, dates[pair], is_protected=is_protected, is_sure=pair in same))
-        return found
+        dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
+        changes = self.compare_dates(dates)
+        protected = yield from self.find_protected(dates)
+        return [
+            self._describe(pair, dates[pair], changed, is_protected=pair in protected, is_sure=pair in same)
+            for pair, changed in changes.items()
+            if pair in same or (pair in protected and changed != "neither")
+        ]
 
     def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
         """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
@@ -151,13 +151,17 @@ class TeamCopies:
     def record_copies(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that both entries of these pairs have the same value."""
         if not self.own.caller.rehearsing:
-            for pair, (own, team) in (yield from self._read_dates(pairs)).items():
-                if own is not None and team is not None:
-                    known_copies.record_copy(self.own.name, pair.own, own, team)
+            dates = yield from self._read_dates(pairs)
+            known_copies.record_copies(self.own.name, {pair.own: dates[pair] for pair in pairs})
 
     def find_changes(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, known_copies.ChangedSide]]:
         """Which entry of each pair has changed since both were equal; no value is read."""
-        return {pair: self._find_changed(pair, dates) for pair, dates in (yield from self._read_dates(pairs)).items()}
+        return self.compare_dates((yield from self._read_dates(pairs)))
+
+    def compare_dates(self, dates: Mapping[EntryPair, CopyDates]) -> dict[EntryPair, known_copies.ChangedSide]:
+        """Like `find_changes`, for a caller that has listed both stores."""
+        paths = known_copies.locate_records(self.own.name, (pair.own for pair in dates))
+        return {pair: known_copies.find_changed_side(paths[pair.own], dates[pair]) for pair in dates}
 
     def record_overrides(self, pairs: Collection[EntryPair]) -> Flow[None]:
         """Remember that the user has set these entries in place of the team's current values."""
@@ -170,16 +174,17 @@ class TeamCopies:
         dates = {pair: team for pair, (_, team) in (yield from self._read_dates(pairs)).items() if team is not None}
         return {pair for pair, team in dates.items() if team_overrides.is_override(self.own.name, pair.own, team)}
 
-    def find_outdated(self, pairs: Collection[EntryPair]) -> Flow[list[EntryPair]]:
-        """The pairs to which `TeamDifference.is_outdated` applies; no value is read."""
-        found = yield from self._read_dates(pairs)
-        return [
-            pair for pair, dates in found.items() if None not in dates and self._find_changed(pair, dates) == "team"
-        ]
+    def list_outdated(self, dates: Mapping[EntryPair, CopyDates]) -> list[EntryPair]:
+        """The pairs to which `TeamDifference.is_outdated` applies."""
+        changes = self.compare_dates(dates)
+        return [pair for pair in dates if None not in dates[pair] and changes[pair] == "team"]
 
-    def is_protected(self, pair: EntryPair) -> Flow[bool]:
-        """Whether the user's entry is protected."""
-        return bool((yield from self.own.find_protected(pair.own.service, [pair.own.name])))
+    def find_protected(self, pairs: Collection[EntryPair]) -> Flow[set[EntryPair]]:
+        """The pairs in which the user's entry is protected."""
+        protected: set[Ref] = set()
+        for service, names in _group_by_service(pair.own for pair in pairs):
+            protected.update(Ref(service, name) for name in (yield from self.own.find_protected(service, names)))
+        return {pair for pair in pairs if pair.own in protected}
 
     def format_copy_command(
         self, pair: EntryPair, *, to_team: bool, is_protected: bool = False, force: bool = False
@@ -219,7 +224,7 @@ class TeamCopies:
 
     @cached_property
     def _unshared(self) -> set[str]:
-        return {each.entry for each in self._manifest.declarations.values() if not self._list_refs(each, STORE)}
+        return {each.entry for each in self._manifest.declarations.values() if not self._locate(each, STORE)[0]}
 
     def _is_transferable(self, pair: EntryPair) -> bool:
         """Whether `fw team push NAME` and `fw team pull NAME`, in the current directory, mean exactly this pair."""
@@ -236,16 +241,18 @@ class TeamCopies:
         is_usual = self._own_store == Settings.current().named_store
         return "" if is_usual else f"--store {quote_argument(self._own_store or self.own.name)} "
 
-    def _list_refs(self, declaration: Declaration, kind: str) -> Sequence[Sequence[Ref]]:
-        """For each service of a source, the entry in its spellings."""
+    def _locate(self, declaration: Declaration, kind: str) -> tuple[Sequence[str], Sequence[str]]:
+        """The services of the first source of a kind, and the spellings of the entry's name there."""
+        manifest = self._manifest
         for item in declaration.chain:
-            source_keys = self._manifest.sources[item.source]
+            source_keys = manifest.sources[item.source]
             if source_keys["kind"] == kind:
-                source = StoreSource(item.source, self.own, self._manifest, source_keys.get("service"), lambda _: False)
-                return [list(refs) for _, refs in groupby(source.list_refs(declaration), lambda ref: ref.service)]
-        return ()
+                service = source_keys.get("service")
+                services = [service] if service else manifest.services_of(declaration.variable)
+                return services, manifest.list_names(declaration, item.source)
+        return (), ()
 
-    def _read_dates(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, _Dates]]:
+    def _read_dates(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, CopyDates]]:
         own: dict[Ref, datetime] = {}
         team: dict[Ref, datetime] = {}
         for dates, operations, services in (
@@ -258,13 +265,11 @@ class TeamCopies:
                     dates |= {Ref(service, info.name): info.modified for info in infos if info.modified is not None}
         return {pair: (own.get(pair.own), team.get(pair.team)) for pair in pairs}
 
-    def _find_changed(self, pair: EntryPair, dates: _Dates) -> known_copies.ChangedSide:
-        return known_copies.find_changed_side(self.own.name, pair.own, *dates)
-
-    def _describe(self, pair: EntryPair, dates: _Dates, *, is_protected: bool, is_sure: bool) -> TeamDifference:
+    def _describe(
+        self, pair: EntryPair, dates: CopyDates, changed: known_copies.ChangedSide, *, is_protected: bool, is_sure: bool
+    ) -> TeamDifference:
         """Describe a difference. The command that copies the newer value is suggested first."""
         subject = f"{pair.name} in your {self.own.name} store"
-        changed = self._find_changed(pair, dates)
         is_outdated = None not in dates and changed == "team"
         pull = self.format_copy_command(pair, to_team=False, is_protected=is_protected, force=not is_outdated)
         if is_outdated:

@@ -166,7 +166,8 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
     with closing(current.create_resolver(session, project)) as resolver:
         for member in resolver.open_members():
             with closing(member):
-                shared = [name for name in variables if name not in member.manifest.dotenvs[-1].variables]
+                own = set(member.manifest.dotenvs[-1].variables)
+                shared = [name for name in variables if name not in own]
                 for line in session.run(find_hidden_values(member, filter(member.dotenv.is_own, shared))):
                     session.output.warning(line.warning)
                 for name in shared:

@@ -377,8 +377,7 @@ def list_declarations(session: Session, ref: Ref) -> list[Declaration]:
     manifest = project.manifest
     return [
         each
-        for each in manifest.declarations.values()
-        if manifest.is_entry_of(each, ref.name)
+        for each in manifest.list_declarations(ref.name)
         if each.foreign_entry is None and ref.service in manifest.services_of(each.variable)
     ]
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ...errors import FactoryWagerError, UnavailableError
 from ...model import Ref, Secret
 from ...model.settings import Settings
-from ...project.known_copies import mark_written
+from ...project.known_copies import ChangedSide, mark_written
 from ...project.team_copies import EntryPair, TeamCopies, read_entries, wipe_entries
 from ...project.team_file import list_team_entries
 from ...stores.store import Options as StoreOptions
@@ -125,11 +125,15 @@ class TeamCopyUpdater:
         session.run(copies.record_copies(same))
         if session.command in _OVERRIDING_COMMANDS and not (in_team or session.dry_run):
             session.run(copies.record_overrides([pair for pair in stale if not pairs[pair]]))
-        for pair in stale:
-            if (store_override.name, refs[pair][1]) not in reported:
-                session.output.warning(self._advise(pair, in_team=in_team, deleted=pairs[pair]))
+        unreported = [pair for pair in stale if (store_override.name, refs[pair][1]) not in reported]
+        protected = session.run(copies.find_protected([pair for pair in unreported if not pairs[pair]]))
+        for pair, changed in session.run(copies.find_changes(unreported)).items():
+            advice = self._advise(pair, changed, in_team=in_team, deleted=pairs[pair], is_protected=pair in protected)
+            session.output.warning(advice)
 
-    def _advise(self, pair: EntryPair, *, in_team: bool, deleted: bool) -> str:
+    def _advise(
+        self, pair: EntryPair, changed: ChangedSide, *, in_team: bool, deleted: bool, is_protected: bool
+    ) -> str:
         copies = self._copies
         place = self._describe(copies.own if in_team else copies.team)
         has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
@@ -140,14 +144,13 @@ class TeamCopyUpdater:
             use = "" if is_undo else ", so `fw run` will still use it"
             return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
         use = ", which `fw run` uses on this machine" if in_team else ", which your team uses"
-        changed = self._session.run(copies.find_changes([pair]))[pair]
         if in_team and changed == "team":
             use = ""
         is_ahead = changed == "team" if in_team else changed == "own" or self._session.command in _OVERRIDING_COMMANDS
         command = copies.format_copy_command(
             pair,
             to_team=not in_team,
-            is_protected=self._session.run(copies.is_protected(pair)),
+            is_protected=is_protected,
             force=not (is_ahead or self._session.dry_run),
         )
         which = "the old" if self._session.dry_run else "a different"

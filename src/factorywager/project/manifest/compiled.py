@@ -282,10 +282,28 @@ class Manifest:
         Args:
             service: the only one, if the source names one.
         """
-        named = declaration.name_in_source(source)
-        names = [named] if named else [declaration.entry, self.variable_names.get(declaration.entry)]
+        names = self.list_names(declaration, source)
         services = [service] if service else self.services_of(declaration.variable)
-        return [Ref(each, name) for each in services for name in names if name]
+        return [Ref(each, name) for each in services for name in names]
+
+    def list_names(self, declaration: Declaration, source: str) -> list[str]:
+        """The names that `list_refs` has in each service."""
+        if named := declaration.name_in_source(source):
+            return [named]
+        variable = self.variable_names.get(declaration.entry)
+        return [declaration.entry, variable] if variable else [declaration.entry]
+
+    def list_declarations(self, name: str) -> Sequence[Declaration]:
+        """The declarations for which `is_entry_of` accepts a stored name."""
+        return self._declarations_by_name.get(name, ())
+
+    @cached_property
+    def _declarations_by_name(self) -> Mapping[str, Sequence[Declaration]]:
+        found: dict[str, list[Declaration]] = {}
+        for declaration in self.declarations.values():
+            for name in filter(None, {declaration.entry, self.variable_names.get(declaration.entry)}):
+                found.setdefault(name, []).append(declaration)
+        return found
 
     def is_entry_of(self, declaration: Declaration, name: str) -> bool:
         """Whether a stored name is that of a declaration's entry, in either spelling."""

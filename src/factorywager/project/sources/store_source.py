@@ -63,7 +63,7 @@ class StoreSource:
         if store in _BULK_READ_STORES:
             entries = [str(ref) for ref in self.list_refs(declaration)]
         else:
-            entries = [f"{service}/{entry}" for service in self._services(declaration)]
+            entries = [f"{service}/{entry}" for service in self.list_services(declaration)]
         return f"{self.name} ({store}: {', '.join(entries)})"
 
     def list_refs(self, declaration: Declaration) -> list[Ref]:
@@ -72,7 +72,7 @@ class StoreSource:
 
     def list_usual_refs(self, declaration: Declaration) -> list[Ref]:
         """Like `list_refs`, without the entries that are named after the variable."""
-        return [Ref(service, self._entry(declaration)) for service in self._services(declaration)]
+        return [Ref(service, self._entry(declaration)) for service in self.list_services(declaration)]
 
     def choose_new_ref(self, declaration: Declaration) -> Flow[Ref]:
         """The entry for its first value."""
@@ -124,7 +124,8 @@ class StoreSource:
     def _entry(self, declaration: Declaration) -> str:
         return declaration.name_in_source(self.name) or declaration.entry
 
-    def _services(self, declaration: Declaration) -> Sequence[str]:
+    def list_services(self, declaration: Declaration) -> Sequence[str]:
+        """The services of `list_refs`."""
         return [self._service] if self._service else self._manifest.services_of(declaration.variable)
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline, *, unlock: bool = False) -> Flow[SourceAnswer]:
@@ -149,7 +150,7 @@ class StoreSource:
                 else:
                     failures[declaration.variable] = ArgumentValueError("invalid secret name")
             for service in [self._service] if self._service else self._manifest.services:
-                in_service = [each for each in remaining.values() if service in self._services(each)]
+                in_service = [each for each in remaining.values() if service in self.list_services(each)]
                 if in_service:
                     yield from self._read_service(operations, service, in_service, answer, failures)
                     done = answer.values | failures

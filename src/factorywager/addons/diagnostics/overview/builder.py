@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -73,7 +73,7 @@ class OverviewBuilder:
     def __init__(self, subject: OverviewScope, now: datetime) -> None:
         self.subject = subject
         self.overview = Overview(now, services=subject.services, option=subject.option)
-        self._manifests: list[Manifest] = []  # of the project's folders and profiles
+        self._manifests: Mapping[Manifest, Sequence[str]] = {}  # see `Inventory.distinct`
 
     def build(self) -> Flow[Overview]:
         """Run all steps, and build the overview.
@@ -165,7 +165,7 @@ class OverviewBuilder:
         is_whole = self.subject.in_project
         with closing((yield from take_inventory(resolver, everywhere=is_whole))) as inventory:
             self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
-            self._manifests = [each.manifest for each in inventory.resolvers]
+            self._manifests = inventory.distinct
 
     def _list_own(self) -> list[Info]:
         """The entries that are in the store itself."""
@@ -256,9 +256,9 @@ class OverviewBuilder:
         from ....project.team_copies import TeamCopies
 
         differing: dict[Ref, str] = {}
-        for manifest in self._manifests:
+        for manifest, variables in self._manifests.items():
             copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
-            found = yield from copies.find_differences(manifest.declarations.values())
+            found = yield from copies.find_differences(manifest.declarations[name] for name in variables)
             differing |= {each.pair.own: each.detail for each in found}
         self._add(differing=list(differing.items()))
         leaks = yield from list_leaks_from_metadata(team, (yield from team.list()))

@@ -24,6 +24,7 @@ from .common import list_project_names
 
 if TYPE_CHECKING:
     from ....cli.session import Session
+    from ....project.known_copies import ChangedSide
     from ....project.manifest.compiled import Manifest
 
 
@@ -97,19 +98,22 @@ class TeamPlanner:
         }
         never_synced = [pair for pair, change in changes.items() if change.name not in plan.synced]
         overrides = session.run(copies.find_overrides(never_synced))
+        verdicts = {
+            pair: self._transfer.judge_change(change, is_override=pair in overrides) for pair, change in changes.items()
+        }
+        changed_sides = session.run(copies.find_changes([pair for pair in changes if verdicts[pair] == "protected"]))
         for pair, change in changes.items():
-            verdict = self._transfer.judge_change(change, is_override=pair in overrides)
+            verdict = verdicts[pair]
             if verdict == "protected":
-                verdict = self._judge_protected(pair, change)
+                verdict = self._judge_protected(change, changed_sides[pair])
             elif not pair.has_matching_names or change.name in plan.twins or pair.name in plan.twins.values():
                 verdict = "ambiguous"
             yield PlannedSecret(pair, syncer, change, verdict)
 
-    def _judge_protected(self, pair: EntryPair, change: EntryChange) -> Verdict:
+    def _judge_protected(self, change: EntryChange, changed: ChangedSide) -> Verdict:
         """Compare a protected entry by its dates, because its value is locked."""
         if change.there == ABSENT:
             return "protected" if self._transfer.is_push else "missing"
-        changed = self._session.run(self._copies.find_changes([pair]))[pair]
         return "unchanged" if changed == "neither" else "protected"
 
     def _is_included(self, secret: PlannedSecret) -> bool:
