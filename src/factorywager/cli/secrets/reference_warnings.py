@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Container, Iterable
+from collections.abc import Collection, Container
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def warn_of_referring_files(
-    session: Session, ref: Ref, *, purging: bool = False, instead: str | None = None, includes_imported: bool = True
+    session: Session, *refs: Ref, purging: bool = False, instead: str | None = None, includes_imported: bool = True
 ) -> None:
     """Warn of each file in which a migration has put a reference to an entry that is about to be removed.
 
@@ -27,11 +27,11 @@ def warn_of_referring_files(
         includes_imported: whether to name the project's dotenv files too, whose lines follow the manifest.
     """
     with suppress(UnavailableError):  # without a home directory
-        if os.path.isdir(f"{default_vault_directory()}{os.sep}migrations"):
-            _warn(session, ref, purging=purging, instead=instead, includes_imported=includes_imported)
+        if refs and os.path.isdir(f"{default_vault_directory()}{os.sep}migrations"):
+            _warn(session, refs, purging=purging, instead=instead, includes_imported=includes_imported)
 
 
-def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Container[str]) -> None:
+def warn_of_shared_entries(session: Session, refs: Collection[Ref], excluded: Container[str]) -> None:
     """Warn if a file in another directory, such as another git worktree, also refers to one of these entries.
 
     Args:
@@ -39,11 +39,9 @@ def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Cont
     """
     from ...project.migrated.file_references import find_file_references
 
-    for ref in refs:
-        with suppress(FactoryWagerError):
-            others = [
-                file for file, _ in session.run(find_file_references(session.operations, ref)) if file not in excluded
-            ]
+    with suppress(FactoryWagerError):
+        for ref, files in session.run(find_file_references(session.operations, refs)).items():
+            others = [file for file, _ in files if file not in excluded]
             if others:
                 session.output.warning(
                     f"{others[0]} also refers to {ref}; to use a different value here, give the variable another "
@@ -51,18 +49,21 @@ def warn_of_shared_entries(session: Session, refs: Iterable[Ref], excluded: Cont
                 )
 
 
-def _warn(session: Session, ref: Ref, *, purging: bool, instead: str | None, includes_imported: bool) -> None:
+def _warn(
+    session: Session, refs: Collection[Ref], *, purging: bool, instead: str | None, includes_imported: bool
+) -> None:
     from ...project.migrated.file_references import find_file_references
 
     try:
-        found = session.run(find_file_references(session.operations, ref))
+        found = session.run(find_file_references(session.operations, refs))
     except FactoryWagerError as error:  # records that cannot be opened do not stop a deletion
-        session.output.warning(f"could not check whether any files refer to {ref}: {error}")
+        session.output.warning(f"could not check whether any files refer to {', '.join(map(str, refs))}: {error}")
         return
     from ...model.shell import quote_argument
 
     store = "" if session.options.store is None else f" --store {quote_argument(session.options.store)}"
-    for file, run in found:
+    references = [(ref, file, run) for ref, files in found.items() for file, run in files]
+    for ref, file, run in references:
         is_imported = _is_imported(session, file)
         if is_imported and not includes_imported:
             continue

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping
 from functools import partial
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ...flow import Flow, Work
 from ...model import Ref
@@ -13,9 +13,11 @@ from ...model.reference import SCHEME, format_reference
 from ...operations import Operations
 from ...records.reader import JournalReader
 from ...system.files.reading import read_regular_file
-from ..dotenv.lines import get_shadowed_entry_name, index_lines
+from ..dotenv.lines import DotenvLine, get_shadowed_entry_name, index_lines
 from ..value_files import MAX_FILE_BYTES
 from .file_records import MIGRATION_JOURNALS
+
+_MENTION: Final = rf"(?={SCHEME}(?:[a-z0-9-]+@)?([A-Za-z0-9._~%-]+/[A-Za-z0-9._~%-]+))"  # captures service/name
 
 
 class FileReference(NamedTuple):
@@ -25,8 +27,8 @@ class FileReference(NamedTuple):
     run: str
 
 
-def find_file_references(operations: Operations, ref: Ref) -> Flow[Sequence[FileReference]]:
-    """The files that migrations of the last 30 days have changed, and that refer to the entry now.
+def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, list[FileReference]]]:
+    """For each entry, the files that migrations of the last 30 days have changed, and that refer to it now.
 
     Raises:
         NotFoundError, AuthenticationError, CorruptError: the records of earlier migrations cannot be opened.
@@ -39,35 +41,39 @@ def find_file_references(operations: Operations, ref: Ref) -> Flow[Sequence[File
         journals = yield from records.journals()
     finally:
         records.close()
-    runs = {
-        file.path: (journal.identity, entry.key)
-        for journal in journals
-        for file in journal.items
-        if file.path is not None and file.after is not None and file.service == ref.service
-        for entry in file.entries
-        if entry.name == ref.name
-    }
-    found: list[FileReference] = yield Work(partial(_find_files_referring, runs, ref), operations.terms().deadline)
+    runs: dict[str, dict[Ref, tuple[str, str]]] = {}  # by file and entry: the last migration, and the variable
+    wanted = set(refs)
+    for journal in journals:
+        for file in journal.items:
+            if file.path is not None and file.after is not None:
+                moved = {Ref(file.service, entry.name): (journal.identity, entry.key) for entry in file.entries}
+                runs.setdefault(file.path, {}).update({ref: moved[ref] for ref in moved.keys() & wanted})
+    found: dict[Ref, list[FileReference]] = {ref: [] for ref in refs}
+    for path, by_entry in runs.items():
+        if by_entry:
+            for ref in (yield Work(partial(_find_referenced, path, by_entry), operations.terms().deadline)):
+                found[ref].append(FileReference(path, by_entry[ref][0]))
     return found
 
 
-def _find_files_referring(runs: dict[str, tuple[str, str]], ref: Ref) -> list[FileReference]:
-    plain = re.escape(format_reference(ref).removeprefix(SCHEME))
-    mention = re.compile(rf"{SCHEME}(?:[a-z0-9-]+@)?{plain}(?![A-Za-z0-9._~%-])".encode())
-    found = []
-    for path, (run, variable) in runs.items():
-        try:
-            raw = read_regular_file(path, MAX_FILE_BYTES)
-        except OSError:  # gone or unreadable: then no program reads the reference either
-            continue
-        if mention.search(raw) or _has_reference(raw, variable, ref.name):
-            found.append(FileReference(path, run))
-    return found
+def _find_referenced(path: str, runs: Mapping[Ref, tuple[str, str]]) -> list[Ref]:
+    """Those of the entries to which a file refers."""
+    try:
+        raw = read_regular_file(path, MAX_FILE_BYTES)
+    except OSError:  # gone or unreadable: then no program reads the reference either
+        return []
+    text = raw.decode("utf-8-sig", "replace")
+    mentions = {SCHEME + mention for mention in re.findall(_MENTION, text)}
+    lines = index_lines(text) if "FW_" in text else {}
+    return [
+        ref
+        for ref, (_, variable) in runs.items()
+        if format_reference(ref) in mentions or _is_reference(lines.get(variable), ref.name)
+    ]
 
 
-def _has_reference(raw: bytes, variable: str, entry: str) -> bool:
+def _is_reference(line: DotenvLine | None, entry: str) -> bool:
     """Whether a variable's line is a ``${FW_…}`` reference that stands for this entry."""
-    line = index_lines(raw.decode("utf-8-sig", "replace")).get(variable) if b"FW_" in raw else None
     return (
         line is not None
         and line.form == "reference"

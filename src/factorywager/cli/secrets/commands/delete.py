@@ -115,8 +115,7 @@ def _delete_service(session: Session, options: Options) -> Result[Deleted | Dele
         raise NotFoundError(
             f"no secrets in {place}; nothing was deleted", hint="run `fw list --all` to see the services"
         )
-    for name in names:
-        warn_of_referring_files(session, Ref(service, name))
+    warn_of_referring_files(session, *(Ref(service, name) for name in names))
     if names and not (options.yes or options.dry_run):
         listed = escape_text(f"{format_count(len(names), 'secret')} of {place}: {', '.join(names)}")
         if not session.can_prompt_at_terminal:
