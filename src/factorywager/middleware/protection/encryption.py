@@ -123,14 +123,32 @@ def _add_expected_refs(unlocker: Unlocker, store: Store, terms: Terms, refs: Seq
     for find in unlocker.ref_finders:
         with suppress(FactoryWagerError, OSError):  # reported when the command gets there
             announced += find()
+    names_by_service: dict[str, list[str]] = {}
     for ref in dict.fromkeys(announced):
-        with suppress(StoreError):  # reported when the command reads it
-            value = None if ref in protected_refs else (yield from store.get(ref, terms))
-            if value is not None:
-                if is_protected(value):
-                    protected_refs[ref] = None
-                value.wipe()
+        names_by_service.setdefault(ref.service, []).append(ref.name)
+    found: set[Ref] = set()
+    for service, names in names_by_service.items():
+        found.update(Ref(service, name) for name in (yield from _list_protected(store, terms, service, names)))
+    protected_refs |= dict.fromkeys(ref for ref in announced if ref in found)
     return list(protected_refs)
+
+
+def _list_protected(store: Store, terms: Terms, service: str, names: Sequence[str]) -> Flow[list[str]]:
+    """Return those of the names that are protected. An error is reported when the command reads the entry."""
+    values: dict[str, Secret] = {}
+    unread = names
+    if hasattr(store, "get_many"):
+        with suppress(StoreError):
+            values = yield from store.get_many(service, names, terms)
+            unread = ()
+    for name in unread:
+        with suppress(StoreError):
+            if (value := (yield from store.get(Ref(service, name), terms))) is not None:
+                values[name] = value
+    protected = [name for name, value in values.items() if is_protected(value)]
+    for value in values.values():
+        value.wipe()
+    return protected
 
 
 def _make_locked_error(hint: str) -> LockedError:
