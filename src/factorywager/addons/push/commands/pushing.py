@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ....project.delivery import list_deliverable
@@ -16,9 +16,13 @@ from ..hosts import HOSTS, Listing
 from .plan import PushRequest, PushStep, plan_step
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ....cli.session import Session
     from ....project.resolver import Resolver
     from ....records.fingerprints import Fingerprints
+
+_MAX_CHECKPOINTS: Final = 10  # each rewrites the whole record
 
 
 class Push:
@@ -74,7 +78,7 @@ class Push:
         if unlock and (locked := [name for name in sent if self._values[name].outcome.is_protected]):
             for name, outcome in self._unlock(locked).items():
                 self._values[name] = self._values[name]._replace(outcome=outcome)
-        self.steps = [self._check_value(step) if step.name in sent else step for step in steps]
+        self.steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
 
     def require_unchanged_host(self) -> None:
         """Fail if somebody changed one of the secrets while the user was reading the plan."""
@@ -101,15 +105,16 @@ class Push:
             if step.is_change
         }
         sent: dict[str, bool] = {}  # whether each was deleted
+        interval = len(changes) // _MAX_CHECKPOINTS + 1
         try:
-            for call in self.host.build_calls(changes):
+            for number, call in enumerate(self.host.build_calls(changes)):
                 self._session.output.progress(f"pushing to {self.record.label}: {len(sent)} of {len(changes)}")
                 self._session.run(self._client.send(call, changes))
                 sent |= {name: changes[name] is None for name in call.names}
-                if self._listing is None:
-                    self._record(records, sent, None)
+                if self._listing is None and number % interval == 0:
+                    self._record(records, sent, None, pending=changes.keys() - sent.keys())
         except BaseException:
-            if sent and self._listing is not None:
+            if sent:
                 try:
                     self._record(records, sent, self._list_secrets())
                 except FactoryWagerError as error:  # the first failure is the one to report
@@ -117,7 +122,8 @@ class Push:
                     self._session.output.warning(f"could not verify {', '.join(sent)}: {error.message}")
             raise
         self._record(records, sent, self._list_secrets() if sent else self._listing)
-        if unconfirmed := [name for name in sent if name not in self.done]:
+        done = set(self.done)
+        if unconfirmed := [name for name in sent if name not in done]:
             raise PlatformError(
                 f"{self.host.programs[0]} reported success, but the host shows no change to {', '.join(unconfirmed)}",
                 hint="check the secrets on the host, then run the same command again",
@@ -126,9 +132,17 @@ class Push:
     def _list_secrets(self) -> Listing | None:
         return self._session.run(self._client.list_secrets())
 
-    def _record(self, records: PushRecords, sent: dict[str, bool], listing: Listing | None) -> None:
-        """Record the changes that the host's new list confirms, and forget the secrets that are gone on both sides."""
+    def _record(
+        self, records: PushRecords, sent: dict[str, bool], listing: Listing | None, pending: Iterable[str] = ()
+    ) -> None:
+        """Record the changes that the host's new list confirms, and forget the secrets that are gone on both sides.
+
+        Args:
+            pending: the secrets that may be sent before the next call of this. They get a fingerprint that matches no
+                value, so that a push that follows a crash sends them again.
+        """
         secrets = dict(self.record.secrets)
+        secrets |= {name: PushedSecret("", None, self._values[name].origin) for name in sorted(pending)}
         confirmed = [name for name, is_deleted in sent.items() if self._is_confirmed(name, is_deleted, listing)]
         for name in confirmed:
             if sent[name]:
@@ -173,7 +187,8 @@ class Push:
                     hint=f"run `fw project explain {name}` to see its declaration",
                 )
         rest = list_deliverable(manifest, "run", record.scope) if record.is_complete else ()
-        return [name for name in allowed if name in (only or (*record.secrets, *rest))]
+        selected = set(only or (*record.secrets, *rest))
+        return [name for name in allowed if name in selected]
 
     def _read_tokens(self) -> dict[str, str]:
         """Return the CLI's credentials, if the project has them and the user has not set others."""
