@@ -63,6 +63,10 @@ class User:
         """Run another program."""
         return self._run("rules.inside", ["execute", *words], "", {})
 
+    def run_module(self, module, *words):
+        """Run a module of the tests as a program, which must succeed."""
+        return _require_success(module, self._run(module, words, "", {}))
+
     def shell(self, script):
         return _require_success(script, self.start("bash", "-ec", script))
 
