@@ -176,6 +176,22 @@ def test_a_killed_push_can_be_repeated(shop, name, state):
     assert shop.values == PRODUCTION
 
 
+@pytest.mark.long
+def test_a_killed_command_push_forgets_no_write(empty):
+    names = [f"TOKEN_{letter}" for letter in "ABCDEFGHIJKL"]  # too many for a save after each
+    (empty.root / ".env").write_text("".join(f"{name}={LIVE}\n" for name in names))
+    empty.fw("import .env")
+    empty.fw("push command --profile default --yes -- deploy {name}")
+    empty.fw("set TOKEN_B", stdin=NEW)
+    empty.set_faults(TOKEN_C="SIGKILL")
+    assert empty.command.shell("fw push --yes --force").status in (-signal.SIGKILL, 128 + signal.SIGKILL)
+    assert empty.values["TOKEN_B"] == NEW
+    empty.set_faults()
+    empty.fw("set TOKEN_B", stdin=LIVE)
+    assert empty.plan("--yes")["TOKEN_A"] == "unchanged"
+    assert empty.values == dict.fromkeys(names, LIVE)
+
+
 def test_a_missing_cli_or_login_stops_before_any_write(shop):
     shop.set_faults(list="please log in")
     assert "please log in" in shop.fw(f"push {VERCEL}", 17)
