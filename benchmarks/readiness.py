@@ -86,7 +86,9 @@ class Ready:
             while (now := [_worked(process) for process in self._processes()]) != before:
                 before = now
                 time.sleep(_QUIET)
-            return sum(_proportional(process) for process in self._processes())
+            if not (server := _proportional(Path(f"/proc/{self._server}"))):
+                raise CaseError("the daemon has ended")
+            return server + sum(map(_proportional, self._processes()[1:]))
         except OSError as error:  # a process that keeps secrets shows its memory to root only
             raise CaseError(f"{error.filename}: {error.strerror}") from None
 
@@ -113,6 +115,9 @@ def _worked(process: Path) -> tuple[Path, list[str]]:
 
 
 def _proportional(process: Path) -> float:
-    """The bytes of a process; of a page that several have, its share."""
-    lines = process.joinpath("smaps_rollup").read_text().splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith("Pss:")) * 1024.0
+    """The bytes of a process; of a page that several have, its share. One that has ended has none."""
+    try:
+        lines = process.joinpath("smaps_rollup").read_text().splitlines()
+    except (FileNotFoundError, ProcessLookupError):
+        return 0.0
+    return sum(int(line.split()[1]) for line in lines if line.startswith("Pss:")) * 1024.0
