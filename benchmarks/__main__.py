@@ -82,6 +82,7 @@ def _print(results: Sequence[Measurement], outcomes: Sequence[Outcome], absent: 
     print(f"{report.format_machine_line()}\n")
     print(markdown(GOAL_HEADS, goal_rows(outcomes)))
     print(markdown(report.TABLE_HEADERS, report.build_rows(results)))
+    print(pages.format_team_table(results))
     print(pages.terminal(results))
     for each in absent:
         print(f"left out: {each.name} ({each.reason})")

@@ -15,6 +15,7 @@ import prompts
 import questions
 import remote
 import scaling
+import teams
 from daemons import SERVICE, Keyring
 from projects import VALUES, Projects
 from readiness import MEMORY as WAITING
@@ -61,6 +62,8 @@ class Bench(CaseSet):
         self._add_vaults()
         if any(map(self.accepts, scaling.GROUPS)):
             self.add(*scaling.cases(self.stack))
+        if any(map(self.accepts, teams.GROUPS)):
+            self.add(*teams.cases(self.stack))
         if any(map(self.accepts, brokering.GROUPS)):
             self.add(*brokering.cases(self.stack))
         if any(map(self.accepts, remote.GROUPS)):

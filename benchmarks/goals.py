@@ -6,6 +6,7 @@ A goal must be reachable: docs/performance.md lists the costs that we cannot avo
 from __future__ import annotations
 
 import scaling
+import teams
 from judge import Goal
 from questions import QUESTIONS
 
@@ -93,4 +94,4 @@ _BROKER = (
     Goal("fw agent run, the broker's peak memory", "", "library.brokered_memory", None, 40 * 2**20, "ns"),
 )
 
-GOALS = (*_READY, *_COMMANDS, *_LIBRARY, *_BROKER, *_OTHER_STORES, *scaling.GOALS)
+GOALS = (*_READY, *_COMMANDS, *_LIBRARY, *_BROKER, *_OTHER_STORES, *scaling.GOALS, *teams.GOALS)

@@ -15,6 +15,7 @@ import prompts
 import questions
 import remote
 import scaling
+import teams
 import vaults
 from bench import COMMAND_LINE, MEMORY
 from judge import markdown
@@ -94,6 +95,7 @@ def write(results: Sequence[Measurement]) -> None:
         "machine": report.format_machine_line() + "\n",
         "ratios": _compare(_RATIOS, {"first decile": figures, "median": medians}),
         "commands": _table(results, _COMMANDS, _COMMAND_COLUMNS),
+        "team": format_team_table(results),
         "library": _table(results, _LIBRARY, {"this library": report.is_ours, "others": _is_other}),
         "more": _table(results, _MORE, {"FactoryWager": report.is_ours, "others": _is_other}),
     }
@@ -108,6 +110,22 @@ def write(results: Sequence[Measurement]) -> None:
             flags=re.S,
         )
     page.write_text(text)
+
+
+def format_team_table(results: Sequence[Measurement]) -> str:
+    """The table of commands in a team; empty if none was measured."""
+    figures = {result.case.key: result.undisturbed for result in results}
+    rows = []
+    for store, label in teams.STORES.items():
+        run = figures.get(teams.format_key("run", store, teams.LARGE))
+        for command in teams.COMMANDS:
+            large = figures.get(teams.format_key(command, store, teams.LARGE))
+            small = figures.get(teams.format_key(command, store, teams.SMALL))
+            if run and large and small:
+                ratios = [f"{large / other:.1f} {report.TIMES}" for other in (run, small)]
+                rows.append([label, f"`fw {command}`", report.format_quantity(large, "ns"), *ratios])
+    heads = ["store", "command", f"{teams.LARGE} secrets", "compared with `fw run`", f"with {teams.SMALL} secrets"]
+    return markdown(heads, rows) if rows else ""
 
 
 def _compare(pairs: Iterable[tuple[str, str, str, str]], columns: Mapping[str, Mapping[str, float]]) -> str:
