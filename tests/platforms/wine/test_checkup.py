@@ -119,6 +119,14 @@ def test_a_clean_profile_exits_with_0(wine: Wine, tmp_path: Path) -> None:
     assert done.status == 0, done
 
 
+def test_the_logins_of_uv_are_found(wine: Wine, tmp_path: Path) -> None:
+    login = f'[[credential]]\nservice = "https://pkgs.example.com/"\nusername = "ada"\npassword = "{VALUE}"\n'
+    names = [f"AppData/Roaming/uv/{folder}/credentials.toml" for folder in ("credentials", "data/credentials")]
+    _write_files(tmp_path, dict.fromkeys(names, login))
+    findings = _list_findings(_run(wine, tmp_path, "checkup", "--json", "--timeout", "100"))
+    assert {file for each in findings for file in each["files"]} == {wine.path(tmp_path / name) for name in names}
+
+
 def test_junctions_are_followed_only_at_the_top(wine: Wine, tmp_path: Path) -> None:
     _write_files(tmp_path, {"linked/.env": LINE, "shop/linked/.env": LINE})
     (finding,) = _list_findings(_run(wine, tmp_path, "checkup", "--json"))

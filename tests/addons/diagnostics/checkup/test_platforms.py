@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from factorywager.addons.diagnostics.checkup import search
+from factorywager.addons.diagnostics.checkup import reading, search
 from factorywager.addons.diagnostics.checkup.advice import list_fixes
 from factorywager.addons.diagnostics.checkup.findings import Exposure
 from factorywager.addons.diagnostics.checkup.search import search_files
@@ -37,6 +37,7 @@ PLACES = {
     "AppData/Roaming/Microsoft/Windows/PowerShell/PSReadLine/ConsoleHost_history.txt": ("history", HISTORY),
     "AppData/Roaming/pip/pip.ini": ("pip", PIP),
     "AppData/Roaming/tofu.rc": ("terraform", f'credentials "a.internal" {{\n  token = "{VALUE}"\n}}'),
+    "AppData/Roaming/uv/credentials/credentials.toml": ("uv", f'[[credential]]\npassword = "{VALUE}"'),
     "AppData/Roaming/xdg.config/.wrangler/config/default.toml": ("wrangler", f'oauth_token = "{VALUE}"'),
     "AppData/Roaming/xdg.data/com.vercel.cli/auth.json": ("vercel", JSON),
     "OneDrive/Dokumente/WindowsPowerShell/Microsoft.PowerShell_profile.ps1": ("powershell", PROFILE),
@@ -64,6 +65,30 @@ def test_each_tools_own_folder_is_checked(laptop: Path) -> None:
     expected = {_write_file(laptop / name, text): tool for name, (tool, text) in PLACES.items()}
     found = search_files([str(laptop)], {"ONEDRIVE": str(laptop / "OneDrive")}, 300, ignore_progress)
     assert {each.files[0]: each.tool or each.kind for each in found.exposures} == expected
+
+
+@pytest.mark.long
+def test_the_first_file_is_checked_if_the_detector_is_slow(laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = _write_file(laptop / "AppData/Roaming/uv/credentials/credentials.toml", f'password = "{VALUE}"')
+    detector, is_compiled, waits = reading.SecretDetector(), threading.Event(), []
+
+    def compile_slowly() -> Any:
+        is_compiled.wait()
+        return detector
+
+    def watch(progress: Progress) -> None:
+        waits.append(progress)
+        if len(waits) > 30:  # each takes at least 0.1 s
+            is_compiled.set()
+
+    monkeypatch.setattr(reading, "SecretDetector", compile_slowly)
+    monkeypatch.setattr(search, "_STALL_SECONDS", 2)
+    reading._start_detector.cache_clear()
+    try:
+        found = search_files([str(laptop)], {}, 300, watch)
+    finally:
+        is_compiled.set()
+    assert ([each.files for each in found.exposures], found.gaps) == ([(path,)], [])
 
 
 @pytest.mark.parametrize("folder", ["", "notes"])

@@ -71,6 +71,7 @@ _LOGIN_SIZE: Final = 4096  # bytes
 _SECRET_AFTER_ID: Final = re.compile(rb"[:,\s]+[A-Za-z0-9+/]{30,}")  # as in AWS's accessKeys.csv
 _SSH_KEYS: Final = (b"-----BEGIN OPENSSH ", b"PuTTY-")
 _ENGINE_LOCK: Final = threading.Lock()  # an abandoned worker may wake up
+_START_LOCK: Final = threading.Lock()
 # Variables of desktops, terminals and prompts that only identify a session.
 _SESSION_VARIABLES: Final = ("XDG_", "STARSHIP_", "ITERM_", "WARP_", "KITTY_", "ATUIN_SESSION", "SECURITYSESSIONID")
 _IN_DATABASE: Final = re.compile(rb'"(refresh_token|private_key)": ?"[^"]')  # gcloud keeps JSON in SQLite
@@ -276,9 +277,15 @@ def _detect_secrets(data: bytes) -> list[Hit]:
 @cache
 def _start_detector() -> SecretDetector | None:
     try:
-        return SecretDetector()
+        with _START_LOCK:
+            return SecretDetector()
     except UnavailableError:  # it is an extra
         return None
+
+
+def is_detector_starting() -> bool:
+    """Whether a thread is compiling the detector's patterns, which takes seconds on a busy machine."""
+    return _START_LOCK.locked()
 
 
 def _is_harmless(data: bytes, hit: Hit) -> bool:

@@ -29,7 +29,7 @@ from ....system.repositories import find_worktree_root
 from .clones import GitClone
 from .findings import CheckupGap, Exposure, ExposureKind
 from .locations import SETTINGS_VARIABLES, CredentialFile, list_locations, list_referenced, recognize_file
-from .reading import describe_names, examine_file
+from .reading import describe_names, examine_file, is_detector_starting
 from .scope import MAX_FILE_BYTES, SMALL_FILE_BYTES, FolderScope
 
 _STALL_SECONDS: Final = 5.0
@@ -142,6 +142,8 @@ class _Search:
                     why = f"timed out after {seconds:g} s with {left:,} paths to go; try `fw checkup --timeout 300`"
                     self.gaps.append(CheckupGap(path, why))
                     return
+                elif is_detector_starting():  # the first file is not to blame for that
+                    self._current = (path, now)
                 elif now - began > _STALL_SECONDS:
                     self._worker = None
                     advice = "; if macOS asks for access, allow it and run `fw checkup` again" if is_dialog else ""
