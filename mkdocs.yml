@@ -65,6 +65,7 @@ nav:  # docs/site.py adds the pages that are not named here
           - Run a command with secrets: guides/run.md
           - Editors and debuggers: guides/editors.md
           - Docker and containers: guides/containers.md
+          - Servers and services: guides/servers.md
           - Forward secrets over SSH: guides/ssh.md
           - Short-lived credentials: guides/leases.md
       - Share and deploy:

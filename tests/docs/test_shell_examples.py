@@ -54,7 +54,7 @@ _UNTYPED: Final = {
     "fw import secrets.enc.yaml": "needs a sops file and its key; tests/migration/test_sops.py has both",
     "fw secret migrate aegis-export.json": "needs an authenticator's export; tests/formats has some",
     "aws iam put-role-policy": "needs an account at AWS",
-    "fw run -- docker run --rm -e API_TOKEN": "needs a Docker engine; tests/platforms/places runs it against a mock",
+    "fw run --only API_TOKEN -- docker run": "needs a Docker engine; tests/platforms/places runs it against a mock",
     "docker run -it --init -v fw-data": "the same",
     "fw run -- docker compose up": "needs a Docker engine; tests/platforms/places resolves the files with Compose",
     "fw run -- docker build --secret": "needs a Docker engine",

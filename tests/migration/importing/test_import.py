@@ -98,7 +98,7 @@ def test_a_committed_default_stays(command: CommandLine) -> None:
     write(command, {**NEXT, ".env": default})
     commit(command, ".env")
     said = import_files(command, {".env.local": f"DATABASE_URL=postgresql://app:{SECRET}@db/app\n"})
-    assert (read(command, ".env"), said.count("warning"), "an empty value" in said) == (default, 1, True)
+    assert (read(command, ".env"), "warning" in said) == (default, False)
 
 
 @pytest.mark.external

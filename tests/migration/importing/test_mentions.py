@@ -75,11 +75,40 @@ def test_what_no_loader_explains_is_named(tmp_path: Path, name: str, text: str, 
         ("config/a.php", "<?php return 'tls://'.env('HOST');"),
         ("compose.yaml", "services:\n  a:\n    env_file:\n      - path: .env\n        required: false"),
         ("package.json", package(dev="node --env-file=.env a.js")),
+        ("a.ts", "if (name.endsWith('.env') || name === '.env') skip(readFileSync(name))"),
+        ("a.py", f"{DOTENV}load_dotenv()\nset_key('.env', 'PORT', port)\nopen('.env', 'a').write(line)"),
+        ("a.sh", 'ENV_FILE=${ENV_FILE:-"$ROOT/.env"}\nsource "$ENV_FILE"'),
+        ("a.sh", 'declare -r ENV_FILE="$ROOT/.env"  # settings\nsource "$ENV_FILE"'),
         ("turbo.json", '{"globalDependencies": [\n  ".env"\n]}'),
     ],
 )
 def test_talk_and_known_loaders_are_not_named(tmp_path: Path, name: str, text: str) -> None:
     assert list_mentions(tmp_path, {**PYTHON, name: text}) == []
+
+
+OWN_LOADER = "for line in open('.env'):\n    os.environ.setdefault(*line.split('=', 1))"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "with_comments", "with_references"),
+    [
+        ("key.py", "token = open('.env').read().split('=')[1]", True, True),
+        ("Key.java", 'Files.readAllLines(Path.of(".env"))', True, True),
+        ("run.sh", "export $(cat .env | xargs)", True, True),
+        ("run.sh", "export $(grep -v '^#' .env | xargs)", False, True),
+        ("load.py", OWN_LOADER, False, True),
+        ("names.ts", "export const HIDDEN = ['.git', '.env']", False, False),
+        ("langgraph.json", '{"env": ".env"}', False, False),
+        ("deploy.yml", '<% Dotenv.load(".env") %>', False, False),
+    ],
+)
+def test_only_what_misses_a_secret_is_a_text_reader(
+    tmp_path: Path, name: str, text: str, with_comments: bool, with_references: bool
+) -> None:
+    assert list_mentions(tmp_path, {**PYTHON, name: text})
+    survey = RepositorySurvey(str(tmp_path))
+    found = [bool(survey.find_text_readers(str(tmp_path / ".env"), has_references=each)) for each in (False, True)]
+    assert found == [with_comments, with_references]
 
 
 def test_a_mention_belongs_to_the_nearest_file(tmp_path: Path) -> None:
@@ -120,6 +149,11 @@ def test_a_bundler_that_copies_the_environment_is_named(tmp_path: Path, name: st
     [
         ("a.ipynb", write_notebook(DOTENV, "load_dotenv(override=True)"), "python-dotenv-override"),
         ("a.ipynb", write_notebook("%load_ext dotenv\n%dotenv"), "python-dotenv"),
+        (
+            "a.php",
+            "$names = is_file('.env.local')\n ? ['.env'] : [];\nDotenv::create($repo, __DIR__, $names);",
+            "phpdotenv",
+        ),
         ("a.ipynb", '{"cells": "dotenv"}', ""),
         ("src/a.php", "Dotenv::create($repository, dirname(__DIR__), '.env')->load();", "phpdotenv"),
     ],
@@ -151,14 +185,15 @@ def test_the_start_command_fits_the_project(tmp_path: Path, files: dict[str, str
 
 
 def test_import_names_all_such_files_in_one_warning(command: CommandLine) -> None:
-    files = {"Makefile": "up:\n\tfly secrets import < .env", ".vscode/launch.json": '{"envFile": ".env"}'}
+    files = {"Makefile": "up:\n\tfly secrets import < .env", "key.sh": "grep TOKEN .env"}
     said = import_files(command, {**PYTHON, **TOKEN, **files})
-    assert ".vscode/launch.json:1, Makefile:2 use .env without a known dotenv loader" in said
+    assert "Makefile:2, key.sh:1 use .env directly" in said
     assert said.count("warning") == 1
 
 
-def test_import_warns_of_a_secret_that_is_empty_without_run(command: CommandLine) -> None:
-    assert "python-dotenv sets API_TOKEN to an empty value" in import_files(command, {**PYTHON, **ENV_FILE, **TOKEN})
+def test_the_reminder_to_use_run_is_no_warning(command: CommandLine) -> None:
+    said = import_files(command, {**PYTHON, **ENV_FILE, **TOKEN})
+    assert ("warning" in said, "Start your app:      fw run -- docker compose up" in said) == (False, True)
 
 
 def test_a_project_without_bun_hears_nothing_of_it(command: CommandLine) -> None:

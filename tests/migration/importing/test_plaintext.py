@@ -95,8 +95,10 @@ def test_random_settings_are_named_and_the_advice_moves_one(command: CommandLine
     assert (UUID in read(command, ".env"), list_warnings(command)) == (False, [])
 
 
-def test_an_identifier_is_named_only_by_import(command: CommandLine) -> None:
-    assert "CLIENT_ID in .env" in import_files(command, {".env": f"API_KEY={SECRET}\nCLIENT_ID={RANDOM}\n"})
+def test_public_identifiers_are_not_named(command: CommandLine) -> None:
+    names = ("GOOGLE_CLIENT_ID", "RECAPTCHA_SITE_KEY", "VAPID_PUBLIC_KEY", "PUSHER_APP_ID")
+    identifiers = "".join(f"{name}={RANDOM}\n" for name in names)
+    assert "warning" not in import_files(command, {".env": f"API_KEY={SECRET}\n{identifiers}"})
     assert list_warnings(command) == []
 
 

@@ -83,7 +83,7 @@ def test_import_records_code_that_run_would_miss(command: CommandLine) -> None:
     import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
     write(command, {f"lib/{number}.js": "" for number in range(300)} | {"src/boot.js": LOADS_BY_MODE})
     assert "src/boot.js loads .env.production" in command("check").err
-    assert "needs `fw run --only STRIPE_KEY`" in import_files(command, {})
+    assert "Updated the lines for STRIPE_KEY" in import_files(command, {})
     assert run_env(command)[find_reference(command, ".env.production", "STRIPE_KEY")] == OTHER
     assert "boot.js" not in command("check").err
 

@@ -227,17 +227,9 @@ def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loade
     assert find_loaders(tmp_path, files) == loaders
 
 
-MOUNT = "services:\n  a:\n    volumes:\n      - "
-BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . .", "a.js": f"{CONFIG}()"}
-
-
 @pytest.mark.parametrize(
     ("files", "loader", "caveat"),
     [
-        ({"Makefile": "run:\n\tdocker run \\\n --env-file .env a"}, "docker-env-file", "Makefile passes .env"),
-        ({".devcontainer/devcontainer.json": '{"runArgs": [\n"--env-file",\n".env"]}'}, "docker-env-file", ".devc"),
-        ({"compose.yaml": f"{MOUNT}./.env:/app/.env"}, "compose", "compose.yaml mounts .env"),
-        (BUILD, "dotenv", "Dockerfile copies .env"),
         ({"compose.yaml": "services: {}", "Makefile": "up:\n\tsudo docker compose up"}, "compose", "Makefile starts"),
         (
             {"pyproject.toml": 'dependencies = ["environs"]\nenv-include = ["A"]'},
@@ -245,7 +237,6 @@ BUILD = {"compose.yaml": "services:\n  a:\n    build: .", "Dockerfile": "COPY . 
             "pyproject.toml limits",
         ),
         ({"a.go": "godotenv.Overload()"}, "godotenv", "a.go lets .env override"),
-        ({"composer.json": '{"require": {"laravel/framework": "^12"}}'}, "phpdotenv", "`php artisan serve`"),
         ({"package.json": package("dotenv", dev="NODE_OPTIONS=--inspect node .")}, "dotenv", "NODE_OPTIONS"),
     ],
 )
@@ -271,12 +262,8 @@ def test_what_reads_the_file_beside_a_loader_is_named(tmp_path: Path, name: str,
 @pytest.mark.parametrize(
     "files",
     [
-        {**BUILD, ".dockerignore": ".env*"},
-        {**BUILD, "compose.yaml": f"{MOUNT}.:/app\n    build: .\n    env_file: .env"},
-        {"compose.yaml": f"{MOUNT}.:/app"},
         {"package.json": package("dotenv", dev='NODE_OPTIONS="$NODE_OPTIONS --inspect" node .')},
         {"package.json": package("dotenv", build="NODE_OPTIONS=--inspect next build")},
-        {"composer.json": '{"require": {"laravel/framework": ""}, "scripts": {"a": "php artisan serve --no-reload"}}'},
     ],
 )
 def test_no_caveat_where_the_secrets_arrive(tmp_path: Path, files: dict[str, str]) -> None:

@@ -74,6 +74,24 @@ def test_docker_run_gets_the_secret(project: CommandLine, created: list[dict[str
     assert [each["Env"] for each in created] == [[f"API_TOKEN={TOKEN}"]]
 
 
+def test_docker_run_gets_a_secret_that_another_file_sets(command: CommandLine, created: list[dict[str, Any]]) -> None:
+    """With the guide's command, and with the one in the warning of `import`."""
+    files = {
+        ".env": "API_TOKEN=example-token-17-aZ93kQ\nPORT=3000\n",
+        ".env.test": "API_TOKEN=\n",
+        "package.json": '{"dependencies": {"dotenv": "16"}}',
+        "README.md": "docker run --env-file .env my-app\n",
+    }
+    for name, text in files.items():
+        (command.directory / name).write_text(text)
+    [advice] = re.findall(r"`(fw run .*) …`", command("import").err)
+    command.shell(_find_block("sh", "-e API_TOKEN"))
+    command.shell(f"{advice} --env-file .env my-app")
+    from_guide, from_warning = (dict(each.split("=") for each in container["Env"]) for container in created)
+    assert from_guide == {"API_TOKEN": "example-token-17-aZ93kQ"}
+    assert from_warning == {**from_guide, "PORT": "3000"}
+
+
 def test_compose_gets_the_secret(project: CommandLine, compose: str) -> None:
     (project.directory / "compose.yaml").write_text(_find_block("yaml", "UPSTREAM_TOKEN"))
     services = json.loads(project("run", "--", compose, "config", "--format", "json").out)["services"]

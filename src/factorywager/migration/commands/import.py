@@ -163,12 +163,13 @@ def _import(session: Session, options: Options, named: Sequence[ValueFile], migr
     def plan(context: ImportContext) -> ImportBatch:
         return session.run(plan_batch(context, gathered.root, gathered.folders, session.settings.service))
 
-    report = ImportReport(session, options, gathered, plan(context))
+    report = ImportReport(session, options, gathered, plan(context), profile=context.profile)
     report.print_findings()
     if may_ask and not (options.all or options.only) and (chosen := ask_to_move(session, report.batch)) is not None:
         context = context._replace(selection=context.selection._replace(only=chosen))
-        report = ImportReport(session, options, gathered, plan(context), is_answered=True)
-        report.warn()
+        known = report.printed_warnings
+        report = ImportReport(session, options, gathered, plan(context), profile=context.profile, is_answered=True)
+        report.warn(known)
     force = ask_to_replace(session, migrations, report.batch, may_ask=may_ask and not options.force) or options.force
     batch = report.batch._replace(jobs=[job._replace(force=force) for job in report.batch.jobs])
     session.new_services.update(job.service for job in batch.jobs)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from ...cli.output import adapt_program_name
@@ -33,6 +33,7 @@ from ..importing.plaintext import (
     group_by_example,
 )
 from ..importing.reading import ParsedValue
+from ..importing.start_warnings import add_profile_option
 from ..selection import STRAY_SECRET, find_secret_reason
 from ..start_command import find_start_command
 from ..transaction import MigrationProgress
@@ -64,10 +65,12 @@ class ImportReport:
     """Builds the messages and the JSON output of one import.
 
     Args:
+        profile: the one that files without a mode are imported into.
         is_answered: whether the user chose the variables, so that other secrets stay on purpose.
 
     Attributes:
         job_progresses: the progress of each job.
+        printed_warnings: those that `warn` has printed.
     """
 
     def __init__(
@@ -77,15 +80,18 @@ class ImportReport:
         gathered: ImportInput,
         batch: ImportBatch,
         *,
+        profile: str | None,
         is_answered: bool = False,
     ) -> None:
         self.batch = batch
         self.job_progresses = [MigrationProgress() for _ in batch.jobs]
+        self.printed_warnings: list[str] = []
         self._session = session
         self._dry_run = options.dry_run
         self._only: Sequence[str] = getattr(options, "only", ())
         self._without: Sequence[str] = getattr(options, "without", ())
         self._gathered = gathered
+        self._profile = profile
         self._is_answered = is_answered
         self._moved = [move for plan in batch.plans for move in plan.moves if move.is_new]
         self._waiting_plans = [plan for plan in batch.plans if plan.waiting]
@@ -123,8 +129,17 @@ class ImportReport:
             self._session.output.warning(text)
         self.warn()
 
-    def warn(self) -> None:
-        """Warn of the secrets that stay, and of the changes in behavior."""
+    def warn(self, known: Collection[str] = ()) -> None:
+        """Warn of the secrets that stay, and of the changes in behavior.
+
+        Args:
+            known: the warnings that the user has seen already.
+        """
+        self.printed_warnings = [text for text in dict.fromkeys(self._list_warnings()) if text not in known]
+        for text in self.printed_warnings:
+            self._session.output.warning(text)
+
+    def _list_warnings(self) -> Iterator[str]:
         reasons: dict[tuple[str, str], list[str]] = {}
         for each in self._unmovable:
             name = f"an earlier line for {each.name}" if each.skip_reason == DUPLICATES_STAY_REMARK else each.name
@@ -132,13 +147,11 @@ class ImportReport:
                 (each.file.display_path, _EXPLANATIONS.get(each.skip_reason) or describe_skip(each.skip_reason)), []
             ).append(name)
         for (file, explanation), names in reasons.items():
-            self._session.output.warning(
-                f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {explanation}"
-            )
-        for plan in self.batch.plans:
-            if any(move.replacement for move in plan.moves):
-                for text in list_cautions(plan, self._gathered.survey, self.batch.root.folder):
-                    self._session.output.warning(text)
+            yield f"{join_names(names)} {'stays' if len(set(names)) == 1 else 'stay'} in {file}: {explanation}"
+        run_command = f"fw run{self._session.store_option}"
+        yield from list_cautions(
+            self.batch.plans, self._gathered.survey, self.batch.root.folder, run_command, self._profile
+        )
 
     def build_result(self, failure: BaseException | None = None) -> Result[Any]:
         """The result, after a success or a failure."""
@@ -267,24 +280,43 @@ class ImportReport:
         if others and not self._only:
             yield f"Import more files:   fw import {join_arguments(others[:_MAX_FILES])}"
         if batch.jobs and not dry_run:
-            folder = format_path(batch.root.folder)
             for plan in self._waiting_plans:
                 app = "" if plan.target.folder == identify_path(os.curdir) else format_path(plan.target.folder)
                 command = f"fw set NAME{self._session.store_option}"
                 yield f"Add a secret:        {chain_commands(command, directory=app and quote_argument(app))}"
-            apps = [plan.target.folder for plan in batch.plans if plan.moves or plan.waiting]
-            start = find_start_command(batch.root.folder)
-            if len(apps) == 1 and (app_command := find_start_command(apps[0])) is not None:
-                folder, start = format_path(apps[0]), app_command
-            where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
-            if not where and folder != os.curdir:
-                start = find_start_command(identify_path(os.curdir))
-            run = f"{format_run(self._session, apps)} -- {start or 'COMMAND'}"
-            yield f"Start your app:      {chain_commands(run, directory=where)}"
+            yield from self._list_start_lines("Start your app:")
             if deployed := self._find_production_files():
                 yield "Deploy:              fw push (see the Deploy guide)"
                 yield f"                     Do not upload {join_names(deployed)} to a host."
             yield f"Undo (for 30 days):  fw import --undo{self._session.store_option}"
+        elif batch.jobs:
+            yield from self._list_start_lines("Would start with:")
+
+    def _list_start_lines(self, label: str) -> Iterator[str]:
+        """The command that starts the app, and one for each further profile that got secrets."""
+        apps: dict[str | None, dict[str, None]] = {None: {}}  # the folders, by the profile that they need
+        for plan in self.batch.plans:
+            # A loader that chooses a mode's file by itself has references in it, and needs no profile.
+            modes = [None if move.is_reference else move.file.mode for move in plan.moves if move.replacement]
+            for mode in modes or ([None] if plan.moves or plan.waiting else []):
+                apps.setdefault(mode or self._profile, {})[plan.target.folder] = None
+        profiles = [profile for profile, folders in apps.items() if folders] or [None]
+        for profile in profiles:
+            heading = label if profile == profiles[0] else f"With {profile}:"
+            yield f"{heading:<20} {self._format_start(list(apps[profile]), profile)}"
+
+    def _format_start(self, apps: Sequence[str], profile: str | None) -> str:
+        folder = format_path(self.batch.root.folder)
+        start = find_start_command(self.batch.root.folder)
+        app_command = find_start_command(apps[0]) if len(apps) == 1 else None
+        if app_command is not None or (len(apps) == 1 and profile is not None):
+            folder = format_path(apps[0])
+            start = app_command
+        where = "" if folder == os.curdir or set(folder.split(os.sep)) == {os.pardir} else quote_argument(folder)
+        if not where and folder != os.curdir:
+            start = find_start_command(identify_path(os.curdir))
+        run = add_profile_option(format_run(self._session, apps), profile)
+        return chain_commands(f"{run} -- {start or 'COMMAND'}", directory=where)
 
     def _find_production_files(self) -> list[str]:
         """Return the rewritten files that people upload to a host, which would now overwrite its secrets."""

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Final
 from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...project.dotenv.defaults import list_setter_warnings
-from ...project.dotenv.forms import find_literal_readers, list_needing_preload
+from ...project.dotenv.forms import SHELL_WINS, list_needing_preload
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
-from ...project.location import get_current_directory, is_within
+from ...project.location import is_within
 from .reading import DOCKER_LOADER
+from .start_warnings import describe_broken_starts, describe_compose_defaults, list_moved_secrets
 
 if TYPE_CHECKING:
     from .detection.mentions import DotenvMention
@@ -27,35 +28,50 @@ if TYPE_CHECKING:
     from .reading import ImportFile
 
 _MAX_NAMES: Final = 8  # names in a line; --json has all of them
+_LASTING_KINDS: Final = ("warning", "obstacle")
 # These load a mode's file on top of .env.  With the others, the program decides, and may load it in place of .env.
 _LAYERING_LOADERS: Final = ("next", "vite", "bun", "dotenv-flow", "symfony", "ruby-dotenv")
 
 
-def list_cautions(plan: FolderPlan, survey: RepositorySurvey, root: str) -> Iterator[str]:
-    """One sentence for each difference.
+def list_cautions(
+    plans: Iterable[FolderPlan], survey: RepositorySurvey, root: str, run_command: str, profile: str | None
+) -> Iterator[str]:
+    """One sentence for each difference, and first those about ways of starting that will break.
 
     Args:
         root: the folder of the import.
+        run_command: `fw run`, with the option that selects the store of this import.
+        profile: the one that files without a mode are imported into.
     """
-    for clause, names in plan.cautions.items():
-        yield f"{join_names(names)}: {clause}"
+    changed = [(plan, _build_layout(plan, survey)) for plan in plans if any(move.replacement for move in plan.moves)]
+    files = [file for _, layout in changed for file in list_moved_secrets(layout, run_command, profile)]
+    yield from describe_broken_starts(survey, files)
+    for plan, layout in changed:
+        for file in list_moved_secrets(layout):
+            values = {move.found.key: move.delivered_value for move in plan.moves if move.file.path == file.path}
+            yield from describe_compose_defaults(survey, file, values)
+        yield from _list_folder_cautions(plan, layout, survey, root)
+
+
+def _build_layout(plan: FolderPlan, survey: RepositorySurvey) -> DotenvLayout:
+    """The dotenv files as they will be after the import."""
     names = list(dict.fromkeys(move.found.key for move in plan.moves))
-    layout = DotenvLayout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
-    references = [move.found.key for move in plan.moves if move.is_reference]
+    return DotenvLayout(plan.table._replace(variables=names), survey.top, contents=plan.contents)
+
+
+def _list_folder_cautions(plan: FolderPlan, layout: DotenvLayout, survey: RepositorySurvey, root: str) -> Iterator[str]:
+    for clause, names in plan.cautions.items():
+        if affected := [name for name in names if name in os.environ or not clause.startswith(SHELL_WINS)]:
+            yield f"{join_names(affected)}: {clause}"
     for file in plan.files:
         if moves := [move for move in plan.moves if move.file is file and move.replacement]:
-            yield from (each.text for each in survey.find_caveats(file.path) if each.kind == "advice")
+            is_set_by_shell = any(move.found.key in os.environ for move in moves)
+            kinds = ("advice", "precedence") if is_set_by_shell else ("advice",)
+            yield from (each.text for each in survey.find_caveats(file.path) if each.kind in kinds)
             yield from _check_file(file, moves, layout)
             yield from _check_modes(file, moves, layout, survey)
     yield from list_reader_warnings(layout, survey, {move.found.key: move.delivered_value for move in plan.moves})
-    yield from list_setter_warnings(layout, names)
-    if references and layout.loaders:
-        literal = find_literal_readers(layout.loaders)
-        loader = next((each for each in (*literal, *layout.loaders) if each.name != "compose"), layout.loaders[0])
-        yield (
-            f"always start your app with `fw run`; otherwise {loader.title} sets {join_names(references)} to "
-            f"{'the literal text ${FW_…}' if literal else 'an empty value'}{_advise_on_withheld(plan, layout)}"
-        )
+    yield from list_setter_warnings(layout, layout.table.variables)
     yield from _check_declared(plan, layout)
     turbos = [each for file in plan.files for each in file.readers if each.loader == TURBO]
     if turbos and not is_within(turbos[0].evidence, root):
@@ -85,7 +101,7 @@ def list_reader_warnings(
         references = {name: (values or {}).get(name, "") for name in _list_names(file, "reference")}
         for caveat in survey.find_caveats(file.path):
             if not caveat.reference_pattern:
-                warnings += [caveat.text] if caveat.kind != "advice" else []
+                warnings += [caveat.text] if caveat.kind in _LASTING_KINDS else []
             elif names := _list_affected(caveat, references):
                 warnings.append(f"{join_names(names)}: {caveat.text}")
         for reader in survey.find_readers(file.path):
@@ -95,10 +111,10 @@ def list_reader_warnings(
                     f"{title} ({format_path(reader.evidence)}) does not get {join_names(names)} from "
                     f"{format_path(file.path)}; run `fw import` to update the file"
                 )
-        if mentions := survey.find_mentions(file.path):
+        if mentions := survey.find_text_readers(file.path, has_references=bool(references)):
             warnings.append(
-                f"{describe_mentions(mentions)} {format_path(file.path)} without a known dotenv loader, and may "
-                f"miss the moved secrets; pass them with `fw run`, and change them with `fw set`"
+                f"{describe_mentions(mentions)} {format_path(file.path)} directly, and will not find the moved secrets "
+                f"in it; read them from the environment under `fw run`, and change them with `fw set`"
             )
         if survey.is_partial:
             warnings.append("the repository is too large to search all of it for programs that read your dotenv files")
@@ -112,7 +128,7 @@ def list_checked_loaders(plans: Iterable[FolderPlan]) -> list[str]:
         references = {move.found.key: move.delivered_value for move in plan.moves if move.is_reference}
         for file in {move.file.path: move.file for move in plan.moves if move.is_new}.values():
             for reader in file.readers:
-                caveats = [each for each in reader.caveats if each.kind != "advice"]
+                caveats = [each for each in reader.caveats if each.kind in _LASTING_KINDS]
                 is_served = not any(not each.reference_pattern or _list_affected(each, references) for each in caveats)
                 is_checked[reader.loader] = is_checked.get(reader.loader, True) and is_served
     return [
@@ -171,10 +187,6 @@ def _check_file(file: ImportFile, moves: Sequence[SecretMove], layout: DotenvLay
             f"{file.display_path} is tracked by git: once you commit this change, your teammates will need fw "
             f"too{suffix}"
         )
-    if file.mode is not None and not all(move.is_reference for move in moves):
-        folder = layout.table.directory
-        place = "" if is_within(get_current_directory(), folder) else f" in {format_path(folder)}"
-        yield f"to use the secrets from {file.display_path}, start your app with `fw run --profile {file.mode}`{place}"
     if all(each.name == UNKNOWN for each in layout.loaders):
         remarks = [(move.found.key, remark) for move in moves for remark in move.found.remarks]
         if disputed := [name for name, remark in remarks if re.search("Node|Bun|docker compose", remark)]:
@@ -189,7 +201,7 @@ def _check_modes(
 ) -> Iterator[str]:
     """A program that loads ``.env.test`` in place of ``.env`` gets the plain variables that it lacked before."""
     folder = os.path.dirname(file.path)
-    if file.mode is not None:
+    if file.mode is not None or os.path.isfile(os.path.join(folder, "artisan")):  # `run` follows Laravel's choice
         return
     plain = [
         move.found.key
@@ -207,16 +219,6 @@ def _check_modes(
             f"commands that load {' or '.join(found)} instead of {file.display_path} will now also get "
             f"{join_names(plain)}"
         )
-
-
-def _advise_on_withheld(plan: FolderPlan, layout: DotenvLayout) -> str:
-    """`run` sets only the reference's variable for a secret that another dotenv file sets too."""
-    for name in (move.found.key for move in plan.moves if move.is_reference):
-        base = layout.find_base_file(name)
-        is_contested = not all(map(layout.may_override, layout.find_rivals(name, base)))
-        if base is not None and base.lines[name].form == "reference" and is_contested:
-            return f". A command that does not use your dotenv loader needs `fw run --only {name}`"
-    return ""
 
 
 def _check_declared(plan: FolderPlan, layout: DotenvLayout) -> Iterator[str]:

@@ -12,6 +12,7 @@ from ...project.dotenv.settings import describe_own_settings
 from .cautions import list_reader_warnings
 from .plaintext import list_plaintext_warnings
 from .readers import RepositorySurvey
+from .start_warnings import describe_broken_starts, list_moved_secrets
 
 if TYPE_CHECKING:
     from ...flow import Flow
@@ -36,6 +37,9 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
                 governing = each.dotenv.layout_by_variable
                 governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]
                 warnings += list_setter_warnings(layout, governed)
+                warnings += describe_broken_starts(
+                    survey(layout.search_root), list_moved_secrets(layout), is_repeat=True
+                )
                 warnings += list_reader_warnings(layout, survey(layout.search_root))
         finally:
             if each is not resolver:

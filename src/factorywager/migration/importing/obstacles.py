@@ -55,7 +55,12 @@ def _check_loaders(
     file, name = candidate.file, candidate.name
     syntaxes = {each.syntax for each in file.loaders}
     if [each.name for each in file.loaders] == [DOCKER_LOADER]:
-        yield "docker --env-file reads only the file, and does not expand references"
+        docker = next(each for each in file.readers if each.loader == DOCKER_LOADER)
+        if name not in docker.passed:
+            yield (
+                f"docker --env-file in {format_path(docker.evidence)} reads only the file; to move a secret, add "
+                f"`-e NAME` to that command, and run `fw import` again"
+            )
     if is_part and "godotenv" in syntaxes:
         yield "another variable is built from it, and godotenv expands only values that are in the file"
     if candidate.found.overridden_values and (is_part or "django-environ" in syntaxes):

@@ -72,9 +72,7 @@ def list_plaintext_warnings(layout: DotenvLayout) -> Flow[list[str]]:
     warnings += describe_keys_in_examples(
         each for each in candidates if each.is_public_sample and has_issued_token(each.found.value)
     )
-    # `import` has listed identifiers such as CLIENT_ID once; nothing would end a warning about them here
-    rest = [each for each in candidates if each.secret_reason or not _is_identifier(each)]
-    return warnings + (yield from describe_leftovers(rest, layout))
+    return warnings + (yield from describe_leftovers(candidates, layout))
 
 
 def describe_leftovers(candidates: Sequence[ImportCandidate], layout: DotenvLayout) -> Flow[list[str]]:
@@ -163,12 +161,13 @@ def _is_movable_secret(candidate: ImportCandidate, layout: DotenvLayout) -> bool
 
 def _is_random_setting(candidate: ImportCandidate, layout: DotenvLayout) -> bool:
     is_own = candidate.file.is_selected and not candidate.is_committed and candidate.skip_reason == CONFIGURATION
-    if not is_own or candidate.secret_reason is not None:
+    if not is_own or candidate.secret_reason is not None or _is_identifier(candidate):
         return False
     return rate_randomness(candidate.found.value) is Appearance.RANDOM and not _is_sample(candidate, layout)
 
 
 def _is_identifier(candidate: ImportCandidate) -> bool:
+    """Whether the name explains a random value that is public, as CLIENT_ID and SITE_KEY do."""
     return classify_name(candidate.name, candidate.found.value) is False and name_implies_random_value(candidate.name)
 
 

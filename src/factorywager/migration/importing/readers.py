@@ -11,14 +11,19 @@ from typing import Final, NamedTuple
 
 from ...model.paths import identify_path, make_relative_path
 from ...project.dotenv.file_names import is_example, parse_mode
-from ...project.dotenv.loaders import LOADERS, TOX, TURBO, UNKNOWN
+from ...project.dotenv.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
+from .detection.starts.compose import ComposeDefault, find_compose_defaults
+from .detection.starts.record import BrokenStart
+from .detection.starts.search import find_broken_starts
+from .detection.text_readers import is_text_reader
 from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
+_FILE_FIRST_LOADERS: Final = ("dotenv-override", "dotenv-parse", "python-dotenv-override", "dotenv-values", "viper")
 _TOX_FILES: Final = {
     "tox.toml": "",
     "tox.ini": r"(?m)^\[(?:tox|testenv)\b",
@@ -34,11 +39,13 @@ class DotenvReader(NamedTuple):
         loader: a key of `LOADERS`, or one of `RUNNERS`.
         evidence: the file that shows it, absolute.
         caveats: its own, with the names filled in.
+        passed: for ``docker --env-file``, the variables that every such command also passes with ``-e``.
     """
 
     loader: str
     evidence: str
     caveats: Sequence[Caveat] = ()
+    passed: Collection[str] = ()
 
 
 class RepositorySurvey:
@@ -89,6 +96,8 @@ class RepositorySurvey:
                 readers[use.loader] = reader._replace(
                     caveats=[*reader.caveats, self._format_caveat(use, use.caveat, path)]
                 )
+        if docker := readers.get("docker-env-file"):
+            readers[docker.loader] = docker._replace(passed=self._list_passed_to_docker(path, uses))
         for mention in () if readers else self.find_mentions(path):
             if mention.path.rpartition(".")[2] in LANGUAGES:  # the app loads it in its own way
                 readers.setdefault(UNKNOWN, DotenvReader(UNKNOWN, mention.path))
@@ -103,13 +112,31 @@ class RepositorySurvey:
 
     def find_caveats(self, path: str) -> list[Caveat]:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""
-        uses = self._find_uses(path)
-        # A container that gets a whole folder reads the file only if the app has a loader of its own.
-        has_own = any(use.loader and use.loader not in _EXTERNAL_LOADERS for use in uses)
-        found = [
-            self._format_caveat(use, use.caveat, path) for use in uses if use.caveat and (has_own or not use.is_guess)
-        ]
+        found = [self._format_caveat(use, use.caveat, path) for use in self._find_uses(path) if use.caveat]
         return list(dict.fromkeys(found))
+
+    def find_broken_starts(self, path: str) -> list[BrokenStart]:
+        """The containers, servers and editors that start the app with this file, out of the reach of `run`."""
+        has_own_loader = any(
+            reader.loader == UNKNOWN or reader.loader not in (*_EXTERNAL_LOADERS, *RUNNERS)
+            for reader in self.find_readers(path)
+        )
+        starts = (start for name in sorted(self._list_names(path)) for start in self._starts.get(name, ()))
+        return [start for start in starts if has_own_loader or not start.needs_loader]
+
+    def find_overriding_reader(self, path: str) -> DotenvReader | None:
+        """A call in the app's code that prefers this file to the environment."""
+        readers = (each for each in self.find_readers(path) if each.evidence.rpartition(".")[2] in LANGUAGES)
+        return next((each for each in readers if each.loader in _FILE_FIRST_LOADERS), None)
+
+    def find_compose_defaults(self, path: str) -> list[ComposeDefault]:
+        """The defaults that Compose uses for variables that this file does not set."""
+        return [each for name in sorted(self._list_names(path)) for each in find_compose_defaults(self._tree, name)]
+
+    def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
+        """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
+        mentions = self.find_mentions(path)
+        return [each for each in mentions if is_text_reader(self._tree, each, has_references=has_references)]
 
     def find_mentions(self, path: str) -> list[DotenvMention]:
         """The places that use a file of any name, and that no known loader explains."""
@@ -127,6 +154,16 @@ class RepositorySurvey:
             for folder in set(map(os.path.dirname, use.paths)):
                 uses[folder].append((rank, use))
         return uses
+
+    @cached_property
+    def _starts(self) -> Mapping[str, Sequence[BrokenStart]]:
+        """The starts, by each of their dotenv files."""
+        starts = defaultdict(list)
+        uses = dict(ranked for each in self._uses.values() for ranked in each)
+        for start in find_broken_starts(self._tree, uses.values()):
+            for path in start.paths:
+                starts[path].append(start)
+        return starts
 
     @cached_property
     def _links(self) -> Mapping[str, Sequence[str]]:
@@ -153,6 +190,14 @@ class RepositorySurvey:
         if path not in self._more_mentions:
             self._more_mentions[path] = find_mentions(self._tree, [path], self._files_with_loaders)
         return self._more_mentions[path]
+
+    def _list_passed_to_docker(self, path: str, uses: Sequence[LoaderUse]) -> set[str]:
+        starts = [start for start in self._starts.get(path, ()) if not start.service]
+        passed: list[Collection[str]] = []
+        for use in uses:
+            if use.loader == "docker-env-file":
+                passed += [start.passed for start in starts if start.evidence == use.evidence] or [()]
+        return set(passed[0]).intersection(*passed)
 
     def _list_names(self, path: str) -> set[str]:
         return {os.path.normpath(path), *self._links.get(identify_path(path), ())}

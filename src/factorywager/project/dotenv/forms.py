@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Final, Literal
 
 from ...model.named_tuple import NamedTuple
 from ...model.paths import format_path
@@ -12,6 +12,8 @@ from .modes import TEST, is_loaded_in
 
 if TYPE_CHECKING:
     from .layout import DotenvFile, DotenvLayout
+
+SHELL_WINS: Final = "a variable set in your shell now takes precedence"
 
 
 class FormChoice(NamedTuple):
@@ -66,10 +68,7 @@ def choose_form(
     ):
         return FormChoice("reference")
     if overriding is not None and not is_store_first(loaders):
-        return FormChoice(
-            "comment",
-            f"a variable set in your shell now takes precedence; previously {overriding.title} preferred the file",
-        )
+        return FormChoice("comment", f"{SHELL_WINS}; previously {overriding.title} preferred the file")
     return FormChoice(
         "comment", f"tests now receive it too, although they do not load {_format_path(file)}" if skips else ""
     )

@@ -44,9 +44,9 @@ LANGUAGES: Final[Mapping[str, str]] = {
 }
 
 _FILE_CALLS: Final = (
-    r"(?:read|write)(?:Text)?File(?:Sync)?|\bset_key"
-    r"|\b(?:f?open|file_(?:get|put)_contents|File\.(?:read\w*|write|foreach)|os\.\w*(?:Open|File))"
+    r"read(?:Text)?File(?:Sync)?|\b(?:f?open|file_get_contents|File\.(?:read\w*|foreach)|os\.(?:Open|ReadFile))"
 )
+WRITE_MODE: Final = r""", *(?:mode=)?["'][wa]b?["']"""
 _IMPORTS_DOTENV: Final = r"(?im)^.{0,80}\b(?:import|require|use|using)\b.{0,80}dotenv"
 # Options with which the file wins over the environment, in libraries for which `LOADERS` has no such variant.
 _OVERRIDES: Final = (
@@ -54,7 +54,7 @@ _OVERRIDES: Final = (
 )
 _OVERRIDDEN: Final = Caveat(
     "{evidence} lets {file} override the environment, but variables that you set will now override its secrets",
-    "advice",
+    "precedence",
 )
 _UNEXPANDED: Final = Caveat(
     "{evidence} lets {file} override the environment, and does not expand references; load it without overriding",
@@ -80,8 +80,8 @@ def find_code_uses(language: str, source: SourceFile) -> list[LoaderUse]:
     if any(use.paths for use in uses):
         if not source.contains(r"(?i)parse(?:Env)?\(|stream="):  # else it reads the file for the loader
             calls = [
-                *source.find_calls(_FILE_CALLS),
-                *re.findall(r"(?m)^(.{0,200})\.(?:read|write)_text\(", source.text),
+                *(call for call in source.find_calls(_FILE_CALLS) if not re.search(WRITE_MODE, call)),
+                *re.findall(r"(?m)^(.{0,200})\.read_text\(", source.text),
             ]
             uses.append(
                 LoaderUse(UNKNOWN, source.path, tuple(path for call in calls for path in source.locate_named(call)))
@@ -257,7 +257,10 @@ def _find_php(source: SourceFile) -> _LoaderCalls:
         folder = read_expression(arguments, 0, ",")
         if re.search(r"(?i)repo|Builder", folder) and "," in arguments[len(folder) :]:  # create($repository, $folder)
             folder = read_expression(arguments, len(folder) + 1, ",")
-        names = [os.path.basename(path) for path in source.locate_named(arguments.partition(folder or ",")[2])]
+        rest = arguments.partition(folder or ",")[2]
+        names = [os.path.basename(path) for path in source.locate_named(rest)]
+        if ".env" not in rest:  # a variable may hold a list that depends on a condition, as in Bedrock
+            names = list(dict.fromkeys([*names, ".env"]))
         yield "phpdotenv", tuple(path for name in names or [".env"] for path in source.locate_in(folder, name))
 
 

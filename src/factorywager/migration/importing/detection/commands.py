@@ -22,28 +22,23 @@ _SCRIPT: Final = re.compile(
 )
 SEPARATOR: Final = re.compile(r"&&|\|\||;")
 _WORD: Final = r"""["']?((?:\$\([^()\n]*\)|[^\s"';&|()<>,\]])+)"""
-_ENV_FILE: Final = re.compile(rf"""--env-file(?:-if-exists)?(?:=|["',\s]+){_WORD}""")
+ENV_FILE_OPTION: Final = re.compile(rf"""--env-file(?:-if-exists)?(?:=|["',\s]+){_WORD}""")
 _DOTENV_CLI: Final = re.compile(
     r"(?<![\w/.@-])(?:\S*bin/)?(dotenvx|dotenv(?:-cli|-flow)?|env-cmd|godotenv) +(?=\S)(.*)"
 )
 _INSTALLS: Final = re.compile(r"\b(?:install|add|i|echo|import|require)\s")
 
 _ASSIGNMENT: Final = re.compile(
-    r"""(?m)^[ \t]*(?:(?:export|local|readonly) )?(\w+) *[?:]?= *["']?"""
-    r"""(\$\(.{0,200}\))?(\S{0,200}\.env[\w.]*\}?)["']?$"""
+    r"""(?m)^[ \t]*(?:(?:export|local|readonly|declare(?: -\w+)?) )?(\w+) *[?:]?= *["']?"""
+    r"""(\$\(.{0,200}\))?(\S{0,200}\.env[\w.]*(?:["']?\})?)["']?(?: +#.*| *)$"""
 )
 
-_DOCKER: Final = Caveat(
-    "{evidence} passes {file} to `docker --env-file`, so that container will not get the moved secrets; add `-e NAME` "
-    "for each, and start it with `fw run`"
-)
 _SUDO: Final = Caveat("{evidence} starts Compose with sudo, which drops the secrets moved from {file}; use `sudo -E`")
 _HATCH: Final = Caveat(
     "{evidence} limits Hatch's environment with `env-include`, which can hide the secrets moved from {file}"
 )
 _SOURCED: Final = Caveat(
-    "{evidence} says to source {file}, which no longer sets the moved secrets; use `fw run`, under which a variable "
-    "that is already set in your shell takes precedence",
+    "{evidence} says to source {file}, which no longer sets the moved secrets; start the app with `fw run`",
     "advice",
 )
 _TASKFILE_CAVEAT_TEXT: Final = (
@@ -65,7 +60,11 @@ def is_makefile(name: str) -> bool:
 def expand_variables(text: str) -> str:
     """A script with the names of dotenv files in place of their variables, and without those assignments."""
     used = set(re.findall(r"\$[{(]?(\w+)", _ASSIGNMENT.sub("", text)))
-    values = {name: ("$DIR" if call else "") + value for name, call, value in _ASSIGNMENT.findall(text) if name in used}
+    values = {
+        name: ("$DIR" if call else "") + re.sub("[\"']", "", value)
+        for name, call, value in _ASSIGNMENT.findall(text)
+        if name in used
+    }
     if not values:
         return text
     text = _ASSIGNMENT.sub(lambda found: "" if found[1] in values else found[0], text)
@@ -77,6 +76,16 @@ def expand_variables(text: str) -> str:
 def is_script(name: str) -> bool:
     """Whether a file of this name holds commands or a task runner's settings."""
     return _SCRIPT.fullmatch(name) is not None
+
+
+def may_be_program(tree: RepositoryTree, folder: str, name: str) -> bool:
+    """Whether a file without an extension is where a project keeps its own commands."""
+    return "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts"))
+
+
+def is_docker_command(command: str) -> bool:
+    """Whether the start of a command runs Docker or Podman itself, and not Compose."""
+    return re.search(r"(?i)\b(?:docker|podman)\b", command) is not None and "compose" not in command.lower()
 
 
 def find_script_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[LoaderUse]:
@@ -98,10 +107,11 @@ def find_script_uses(tree: RepositoryTree, path: str, text: str) -> Iterator[Loa
 def find_readme_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
     """The files that a README has the user source by hand."""
     words = re.findall(r"(?m)(?:\bsource|^[ \t$]*\.) +([\w./-]+)", tree.read_text(path))
-    yield LoaderUse("", path, _locate(tree, [os.path.dirname(path)], words), _SOURCED)
+    yield LoaderUse("", path, locate_dotenv_files(tree, [os.path.dirname(path)], words), _SOURCED)
 
 
-def _locate(tree: RepositoryTree, folders: list[str], words: list[str]) -> tuple[str, ...]:
+def locate_dotenv_files(tree: RepositoryTree, folders: list[str], words: list[str]) -> tuple[str, ...]:
+    """The dotenv files that these words of a command name, each in the first of the folders that has it."""
     paths: list[str] = []
     for word in words:
         plain = re.sub(r"\$\{\w+:?-([^{}]*)\}?", r"\1", word.strip("\"'"))
@@ -116,7 +126,7 @@ def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str
 
     def locate(pattern: str) -> tuple[str, ...]:
         words = [word for found in re.findall(pattern, text) for word in re.findall(r"""[^\s"',\[\]]+""", found)]
-        return _locate(tree, folders, words)
+        return locate_dotenv_files(tree, folders, words)
 
     if name == "config.toml":
         yield from _find_supabase_uses(tree, path, text)
@@ -132,7 +142,7 @@ def _find_settings(tree: RepositoryTree, path: str, text: str, folders: list[str
         yield LoaderUse("godotenv", path, locate(r"\bdotenv:(.*(?:\n *- .*)*)"), caveat)
     elif name == ".envrc":
         for word in re.findall(r"(?m)(?:^|[;&|]|then)[ \t]*dotenv(?:_if_exists)?\b[ \t]*([^\s;]*)", text):
-            yield LoaderUse("shell", path, _locate(tree, folders, [word or ".env"]))
+            yield LoaderUse("shell", path, locate_dotenv_files(tree, folders, [word or ".env"]))
     elif "mise" in name:
         yield LoaderUse("shell", path, locate(r"(?m)^(?:_\.file|env_file) *= *(.+)"))
     elif name in ("pyproject.toml", "pytest.ini", "tox.ini"):
@@ -162,7 +172,7 @@ def find_command_uses(tree: RepositoryTree, path: str, line: str, folders: list[
         if cd_match := re.fullmatch(r"[\s(@]*cd +([\w./-]+)\s*", command):
             folders = [join_paths(folder, [cd_match[1]])[0] for folder in folders]
         for loader, words, caveat in (*_read_shell_command(command), *_read_command(tree, path, command)):
-            if paths := _locate(tree, folders, words):
+            if paths := locate_dotenv_files(tree, folders, words):
                 yield LoaderUse(loader, path, paths, caveat)
 
 
@@ -182,7 +192,7 @@ def _read_shell_command(command: str) -> _LoaderCommands:
 
 def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderCommands:
     """The programs of a command that load files."""
-    named = _ENV_FILE.findall(command)
+    named = ENV_FILE_OPTION.findall(command)
     tool = _DOTENV_CLI.search(command)
     if tool and not _INSTALLS.search(command[: tool.start()]) and not path.endswith((".envrc", ".toml", "ustfile")):
         yield from _read_dotenv_cli(tree, path, tool[1], tool[2])
@@ -190,8 +200,8 @@ def _read_command(tree: RepositoryTree, path: str, command: str) -> _LoaderComma
         before = command[: command.index("--env-file")]
         if re.search(r"(?i)compose", before):
             yield "compose", named, None
-        elif re.search(r"(?i)\b(?:docker|podman)\b", before) or path.endswith("devcontainer.json"):
-            yield "docker-env-file", named, _DOCKER
+        elif is_docker_command(before) or path.endswith("devcontainer.json"):
+            yield "docker-env-file", named, None
         else:
             runners = {"uv": "uv", "uvx": "uv", "uvicorn": "python-dotenv", "flask": "python-dotenv", "bun": "bun"}
             runners |= {"deno": "dotenvy", "wrangler": "wrangler", "bunx": "bun"}

@@ -83,9 +83,6 @@ _CAVEATS: Final = {
         "obstacle",
         r"\w+=.*\$",
     ),
-    "laravel/framework": Caveat(
-        "`php artisan serve` can hide the moved secrets from its server; add `--no-reload`", "advice"
-    ),
 }
 
 
@@ -163,8 +160,7 @@ def find_framework_uses(tree: RepositoryTree, package: PackageManifest) -> Itera
 
     for name, (loader, names) in _FRAMEWORKS.get(package.language, {}).items():
         if name in needs and not (name == "@remix-run/dev" and "vite" in needs):
-            is_served = name == "laravel/framework" and not _may_use_artisan_serve(package)
-            yield _make_use(package, loader, names, None if is_served else _CAVEATS.get(name))
+            yield _make_use(package, loader, names, _CAVEATS.get(name))
     if package.language == "node":
         yield from _find_node_tool_uses(package, files)
     elif package.language == "python":
@@ -193,12 +189,6 @@ def _find_node_tool_uses(package: PackageManifest, files: list[str]) -> Iterator
 
 def _make_use(package: PackageManifest, loader: str, names: Collection[str], caveat: Caveat | None = None) -> LoaderUse:
     return LoaderUse(loader, package.path, join_paths(package.folder, names), caveat)
-
-
-def _may_use_artisan_serve(package: PackageManifest) -> bool:
-    """Whether a Laravel app may be started with ``artisan serve``, which keeps only a few variables."""
-    serving = [line for line in package.scripts if "artisan serve" in line]
-    return not serving or not all("--no-reload" in line for line in serving)
 
 
 def find_library_uses(package: PackageManifest, called: Collection[str], has_code: bool) -> Iterator[LoaderUse]:

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
-from .code import LANGUAGES, is_test_file
+from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
 from .paths import mask_variables, strip_comments
 from .tree import RepositoryTree, decode_text, is_template, match_path
@@ -29,11 +29,11 @@ _WORD: Final = re.compile(r"[\w@.*/${}#%~-]+")
 _COMMENT: Final = re.compile(r"^[\s@]*(?:#|//|;|::|<!--|(?i:rem)\s).*|\s(?:#+|//)\s.*")
 _LIST_ITEM: Final = re.compile(r"[\s-]*+(?:(?:path|source): )?[^\s=(]++(?:(?<=,) \S++)*+\s*")
 _USES_FW: Final = re.compile(r"(?<![\w/.-])(?:fw|factorywager)(?![\w/.-]|://)")
-_RUNS_COMMAND: Final = re.compile(
+RUNS_COMMAND: Final = re.compile(
     r"(?i)exec\w*[(.]|spawn|system\(|subprocess|popen|\$`|\b(?:sh|cat|sed|grep|source) (?!=)| --\w[\w-]+[ =]"
 )
 
-# What precedes a file that is only talked about, created, tested for or excluded.
+# What precedes a file that is only talked about, written, tested for, compared or excluded.
 _NOT_READ_BEFORE: Final = re.compile(
     r"\b(?:echo|printf?|touch|rm|chmod|chown|ls|git(?! rev)|log\w*|warn\w*|info|error|die|fail|success|Write-\w+) "
     r"(?!.*(?:\$\(|[|<]))"
@@ -42,8 +42,12 @@ _NOT_READ_BEFORE: Final = re.compile(
     r"|(?<![=-])> *[\"']?$|(?:\[|\btest|!) -[a-z] [\"']?$|\.(?:example|sample|template|dist)\b"
     r"|(?i:exclu|ignor|(?<!if-)exist|is_?file|wildcard|Test-Path|\b(?:omit|deny|skip)|watch(?:_file|\W*[:=])|inputs\W*:"
     r"|globalD|associations)"
+    r"|(?:(?i:(?:starts?|ends?)_?with\??|has(?:pre|suf)fix|includes|contains|equals|set_key|(?:write|append)File\w*"
+    r"|file_put_contents)\((?:[\w$]+, *|\()?|[=!]==? *)[\"'`]$"
 )
-_NOT_READ_AFTER: Final = re.compile(r"[`']? (?:files?|is|not|and|with)\b|[\"')]+\.(?:exists|is_file)\(")
+_NOT_READ_AFTER: Final = re.compile(
+    rf"[`']? (?:files?|is|not|and|with)\b|[\"')]+(?:\.(?:exists|is_file|write_text|touch)\(|{WRITE_MODE})"
+)
 _COPIES: Final = re.compile(r"\b(?:cp|mv|ln) .*\S [\"']?$")
 
 
@@ -149,7 +153,7 @@ def _find_words(
             if found[0][0] == "." and before.endswith((")", "]", "?", "\\")):  # a property, or a regular expression
                 continue
             is_string = before.endswith(("'", '"', "`", "=")) and after.startswith(("'", '"', "`"))
-            if has_strings and not is_string and not _RUNS_COMMAND.search(command):
+            if has_strings and not is_string and not RUNS_COMMAND.search(command):
                 continue
             is_copied_to = _COPIES.search(before) and not after.strip(" \"',)")
             if not (is_copied_to or _NOT_READ_BEFORE.search(f"{head} {before}") or _NOT_READ_AFTER.match(after)):
@@ -178,7 +182,7 @@ def _list_lines_above(lines: Sequence[str], index: int) -> Sequence[str]:
 
 def _is_loader(tree: RepositoryTree, path: str, statement: str) -> bool:
     if path.rpartition(".")[2] in LANGUAGES:  # the loader may get the name through any variable
-        return not _RUNS_COMMAND.search(statement.rpartition("\n")[2])
+        return not RUNS_COMMAND.search(statement.rpartition("\n")[2])
     if path.endswith((".yml", ".yaml")) and re.match(r"\s*(?:env_file|volumes):", statement):
         return True  # `find_compose_uses` has judged it
     return any(use.loader and use.paths for use in find_script_uses(tree, path, statement))

@@ -11,7 +11,7 @@ from typing import Final
 from ....model.paths import make_relative_path
 from ....project.dotenv.loaders import LOADERS
 from .code import LANGUAGES, STANDARD_FILES, find_code_uses, may_load_dotenv
-from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script
+from .commands import find_command_uses, find_readme_uses, find_script_uses, is_script, may_be_program
 from .containers import find_compose_uses
 from .dependencies import PackageManifest, find_framework_uses, find_library_uses, read_package
 from .paths import SourceFile
@@ -72,7 +72,7 @@ def _read_file(tree: RepositoryTree, folder: str, name: str) -> Iterator[LoaderU
         yield from find_compose_uses(tree, path)
     elif name.lower().startswith("readme"):
         yield from find_readme_uses(tree, path)
-    elif "." not in name and (folder == tree.find_project(folder) or os.path.basename(folder) in ("bin", "scripts")):
+    elif may_be_program(tree, folder, name):
         raw = tree.read_bytes(path)
         if program := re.match(rb"#!.*(node|python|php|ruby|sh)", raw):
             if program[1] == b"sh":

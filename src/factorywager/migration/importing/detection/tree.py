@@ -33,12 +33,13 @@ class Caveat(NamedTuple):
 
     Attributes:
         text: for the user, with ``{evidence}`` and ``{file}`` in place of the names.
-        kind: an ``obstacle`` keeps the secret in its file; `check` repeats every kind except ``advice``.
+        kind: an ``obstacle`` keeps the secret in its file; `check` repeats it, and a ``warning``.  One about
+            ``precedence`` matters only while the user's shell sets one of the variables.
         reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
     """
 
     text: str
-    kind: Literal["warning", "advice", "obstacle"] = "warning"
+    kind: Literal["warning", "advice", "precedence", "obstacle"] = "warning"
     reference_pattern: str = ""
 
 

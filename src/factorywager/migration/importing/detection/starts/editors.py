@@ -1,0 +1,90 @@
+"""Find the run configurations of editors, and dev containers."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from .....formats.json_text import blank_comments
+from ..commands import ENV_FILE_OPTION, locate_dotenv_files
+from ..tree import RepositoryTree, join_paths
+from .record import BrokenStart, list_files_below
+
+_EDITOR: Final = (
+    "an app that the editor starts will not get {names}; start it with `{run}` and attach the debugger, as the "
+    "Editors guide explains"
+)
+_DEV_CONTAINER: Final = (
+    'the dev container will not get {names}; add each one to `remoteEnv` as in "{name}": "${{localEnv:{name}}}", '
+    "and start the editor with `{run} --only {name} -- code .`"
+)
+
+# A configuration without one of these only opens a browser, or waits for a debugger's connection.
+_PROGRAM_KEYS: Final = frozenset({"program", "module", "command", "script", "runtimeExecutable", "runtimeArgs"})
+_NOT_THE_APP: Final = re.compile(r"(?i)chrome|edge|firefox|extensionHost")
+_RUNS_FW: Final = re.compile(r"""["/>](?:fw|factorywager)(?:\.exe)?["< ]""")
+_JETBRAINS_FOLDERS: Final = (".run", os.path.join(".idea", "runConfigurations"))
+_JETBRAINS_CONFIGURATION: Final = re.compile(r"(?s)<configuration\b[^>]*(?<!/)>.*?</configuration>")
+_JETBRAINS_NOT_THE_APP: Final = re.compile(r'(?i)default="true"|type="[^"]*(?:remote|chromium|javascriptdebug|docker)')
+
+
+def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+    """The starts in one file, if it is VS Code's launch file or describes a dev container."""
+    folder, name = os.path.split(path)
+    if name == "launch.json":
+        configurations = _read_json(tree, path).get("configurations")
+        for configuration in configurations if isinstance(configurations, list) else ():
+            if isinstance(configuration, dict):
+                yield from _find_launch_starts(tree, path, configuration)
+    elif name in ("devcontainer.json", ".devcontainer.json"):
+        text = json.dumps(_read_json(tree, path))
+        if "FACTORYWAGER_SOCKET" not in text:
+            workspace = folder.partition(f"{os.sep}.devcontainer")[0]
+            passed = re.findall(r"localEnv:(\w+)", text)
+            named = locate_dotenv_files(tree, [workspace], ENV_FILE_OPTION.findall(text))
+            yield BrokenStart(_DEV_CONTAINER, path, named, passed, is_repeated=True)
+            below = list_files_below(tree, workspace)
+            yield BrokenStart(_DEV_CONTAINER, path, below, passed, needs_loader=True, has_own_copy=True)
+
+
+def find_jetbrains_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
+    """The run configurations of one project.  They are in hidden folders, which the walk skips."""
+    paths = [os.path.join(project, ".idea", "workspace.xml")]
+    for folder in join_paths(project, _JETBRAINS_FOLDERS):
+        with suppress(OSError):
+            paths += join_paths(folder, sorted(name for name in os.listdir(folder) if name.endswith(".xml")))
+    for path in paths:
+        for text in _JETBRAINS_CONFIGURATION.findall(tree.read_text(path)):
+            if not _JETBRAINS_NOT_THE_APP.search(text.partition(">")[0]) and not _RUNS_FW.search(text):
+                words = re.findall(r'"([^"]*\.env[^"]*)"', text.replace("$PROJECT_DIR$/", ""))
+                yield BrokenStart(_EDITOR, path, locate_dotenv_files(tree, [project], words))
+                yield BrokenStart(_EDITOR, path, list_files_below(tree, project), needs_loader=True)
+
+
+def _find_launch_starts(tree: RepositoryTree, path: str, configuration: Mapping[str, Any]) -> Iterator[BrokenStart]:
+    kind = str(configuration.get("type"))
+    is_attached = configuration.get("request") == "attach"
+    if is_attached or _NOT_THE_APP.search(kind) or _RUNS_FW.search(json.dumps(configuration)):
+        return
+    workspace = os.path.dirname(path).removesuffix(f"{os.sep}.vscode")
+    words = ENV_FILE_OPTION.findall(json.dumps(configuration))
+    if "envFile" in configuration:
+        words += re.findall(r'"([^"]+)"', json.dumps(configuration["envFile"]))
+    if words:
+        yield BrokenStart(_EDITOR, path, locate_dotenv_files(tree, [workspace], words), is_repeated=True)
+    elif not _PROGRAM_KEYS.isdisjoint(configuration):
+        yield BrokenStart(_EDITOR, path, list_files_below(tree, workspace), needs_loader=True)
+        if kind in ("python", "debugpy"):  # the Python extension loads .env by default
+            yield BrokenStart(_EDITOR, path, join_paths(workspace, [".env"]))
+
+
+def _read_json(tree: RepositoryTree, path: str) -> dict[str, Any]:
+    try:
+        document = json.loads(blank_comments(tree.read_text(path)))
+    except (ValueError, RecursionError):  # the editor cannot use it either
+        return {}
+    return document if isinstance(document, dict) else {}

@@ -1,0 +1,47 @@
+"""`find_broken_starts`: collect the ways of starting from all files of a repository."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from ..tree import LoaderUse, RepositoryTree, is_template, join_paths
+from .commands import DOCKER_ADVICE, find_command_starts
+from .compose import ComposeService, find_service_starts, list_services, locate_build
+from .editors import find_editor_starts, find_jetbrains_starts
+from .images import is_dockerfile, list_copied_files
+from .record import BrokenStart
+from .servers import find_installed_starts, find_php_starts, find_server_starts
+
+_COPIED: Final = "the image has its own copy of {file}, and will not get {names} from it; " + DOCKER_ADVICE
+
+
+def find_broken_starts(tree: RepositoryTree, uses: Iterable[LoaderUse]) -> list[BrokenStart]:
+    """Every start that may miss the secrets of a dotenv file."""
+    paths = [f"{folder}{os.sep}{name}" for folder, names in tree.folders.items() for name in names]
+    services = [service for path in paths if path.endswith((".yml", ".yaml")) for service in list_services(tree, path)]
+    starts = [*find_php_starts(tree, uses), *find_installed_starts(tree), *find_service_starts(tree, services)]
+    for path in paths:
+        starts += find_command_starts(tree, path)
+        starts += find_server_starts(tree, path)
+        starts += find_editor_starts(tree, path)
+    for project in dict.fromkeys([tree.top, *map(os.path.dirname, tree.dotenv_files)]):
+        starts += find_jetbrains_starts(tree, project)
+    with_docker_run = {file for start in starts if start.text.endswith(DOCKER_ADVICE) for file in start.paths}
+    for start in _find_image_starts(tree, paths, services):
+        starts.append(start._replace(paths=[file for file in start.paths if file not in with_docker_run]))
+    return starts
+
+
+def _find_image_starts(
+    tree: RepositoryTree, paths: Sequence[str], services: Sequence[ComposeService]
+) -> Iterator[BrokenStart]:
+    """The Dockerfiles that no Compose service builds."""
+    built = {build[0] for build in map(locate_build, services) if build}
+    for path in paths:
+        folder, name = os.path.split(path)
+        if is_dockerfile(name) and path not in built and not is_template(name) and ".devcontainer" not in folder:
+            has_own_file = tree.has_dotenv(join_paths(folder, [".env"])[0])
+            context = folder if has_own_file else tree.find_project(folder)
+            yield BrokenStart(_COPIED, path, list_copied_files(tree, path, context), needs_loader=True)

@@ -1,0 +1,133 @@
+"""Find the servers that start the app by themselves: systemd, Supervisor, pm2 and PHP's."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from .....model.home import user_home
+from .....model.paths import identify_path, make_relative_path
+from ..tree import LoaderUse, RepositoryTree, join_paths
+from .commands import PM2, PM2_IN_FOREGROUND
+from .images import is_dockerfile
+from .record import BrokenStart, list_project_files
+
+_SYSTEM_UNITS: Final = "/etc/systemd/system"
+_RUNS_FW: Final = re.compile(r"(?<![\w.-])(?:fw|factorywager) +run\b")
+
+_SYSTEMD: Final = (
+    "the systemd service will not get {names} from {file}; put `{run} --` before its ExecStart= command, with the "
+    "full path of fw, and set WorkingDirectory= to the project"
+)
+_SUPERVISOR: Final = (
+    "Supervisor's programs will not get {names} from {file}; put `{run} --` before each `command`, and set "
+    "`directory` to the project"
+)
+_PHP: Final = (
+    "php-fpm, Apache, Valet and Herd will not get {names}; use `{run} -- php -d variables_order=EGPCS -S …`, or "
+    "start php-fpm in the same way, with `clear_env = no` in its pool"
+)
+_LARAVEL: Final = (
+    "php-fpm, Valet, Herd and a plain `php artisan serve` will not get {names}; use "
+    "`{run} -- php artisan serve --no-reload`, or start php-fpm under `fw run` with `clear_env = no`"
+)
+
+
+def is_unit_file(name: str) -> bool:
+    """Whether a file is a systemd service, or a template for one.  ``auth.service.ts`` is not."""
+    return re.search(r"\.service(?:\.(?:in|j2|example|sample|template|tmpl|tpl|dist))?$", name) is not None
+
+
+def find_server_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+    """The starts in one file of the repository, if it configures a process manager."""
+    name = os.path.basename(path)
+    if is_unit_file(name):
+        yield from _find_unit_starts(tree, path)
+    elif re.fullmatch(r"(?:ecosystem|pm2)(?:\.\w+)*\.(?:[cm]?js|json|ya?ml)", name):
+        folder = tree.find_project(os.path.dirname(path))
+        launchers = (tree.read_text(each) for each in join_paths(folder, ["package.json", "Dockerfile", "Procfile"]))
+        if not any(map(PM2_IN_FOREGROUND.search, launchers)):
+            yield BrokenStart(PM2, path, list_project_files(tree, path), needs_loader=True)
+    elif name.endswith((".conf", ".ini")):
+        text = tree.read_text(path)
+        if "[program:" in text and not _RUNS_FW.search(text) and not _is_for_image(tree, path):
+            yield BrokenStart(_SUPERVISOR, path, list_project_files(tree, path), needs_loader=True)
+
+
+def find_installed_starts(tree: RepositoryTree) -> Iterator[BrokenStart]:
+    """The systemd services of this machine that use one of the repository's dotenv files or run beside it."""
+    config = os.environ.get("XDG_CONFIG_HOME") or os.path.join(user_home() or os.sep, ".config")
+    for folder in (os.path.join(config, "systemd", "user"), _SYSTEM_UNITS):
+        with suppress(OSError):
+            for path in join_paths(folder, sorted(filter(is_unit_file, os.listdir(folder)))):
+                text = tree.read_text(path)
+                if _is_served(text):
+                    continue
+                if files := _find_same_files(tree, _read_setting(text, "EnvironmentFile")):
+                    yield BrokenStart(_SYSTEMD, path, files, is_repeated=True)
+                    continue
+                beside = (os.path.join(each, ".env") for each in _read_setting(text, "WorkingDirectory"))
+                yield BrokenStart(_SYSTEMD, path, _find_same_files(tree, beside), needs_loader=True, is_repeated=True)
+
+
+def find_php_starts(tree: RepositoryTree, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:
+    """One start for each PHP app.  Its server is usually configured outside the repository."""
+    projects = {tree.find_project(os.path.dirname(use.evidence)): use for use in uses if _is_php(use)}
+    for project, use in projects.items():
+        is_laravel = "laravel/framework" in tree.read_text(os.path.join(project, "composer.json"))
+        files = [file for file in tree.dotenv_files if os.path.dirname(file) in map(os.path.dirname, use.paths)]
+        yield BrokenStart(_LARAVEL if is_laravel else _PHP, use.evidence, files)
+
+
+def _is_php(use: LoaderUse) -> bool:
+    return use.loader in ("phpdotenv", "symfony")
+
+
+def _find_unit_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
+    """A unit in the repository names the folder of an installation, so only the end of its paths can be compared."""
+    text = tree.read_text(path)
+    if "[Service]" not in text or _is_served(text):
+        return
+    named = _read_setting(text, "EnvironmentFile")
+    if not named:
+        yield BrokenStart(_SYSTEMD, path, list_project_files(tree, path), needs_loader=True)
+    for written in named:
+        if written.startswith("/etc/"):  # a file of the server, and not of a checkout
+            continue
+        candidates = [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, tree.top))]
+        project = tree.find_project(os.path.dirname(path))
+        candidates += [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, project))]
+        yield BrokenStart(_SYSTEMD, path, sorted(candidates, key=len)[-1:], is_repeated=True)
+
+
+def _format_tail(file: str, folder: str) -> str:
+    return "/" + make_relative_path(file, folder).replace(os.sep, "/")
+
+
+def _is_served(unit: str) -> bool:
+    return any(map(_RUNS_FW.search, _read_setting(unit, "ExecStart")))
+
+
+def _read_setting(unit: str, key: str) -> list[str]:
+    """The values of a unit's setting, without the ``-`` that makes a path optional, and with ``%h`` expanded."""
+    values = re.findall(rf"(?m)^[ \t]*{key} *= *-?(.+)", unit.replace("\\\n", " "))
+    return [value.strip().replace("%h", user_home() or "%h") for value in values]
+
+
+def _find_same_files(tree: RepositoryTree, paths: Iterable[str]) -> list[str]:
+    wanted = {identify_path(path) for path in paths if os.path.isabs(path) and "\0" not in path}
+    return [file for file in tree.dotenv_files if wanted and identify_path(file) in wanted]
+
+
+def _is_for_image(tree: RepositoryTree, path: str) -> bool:
+    """Whether a file configures the inside of a container, whose own start decides what it gets."""
+    if "docker" in make_relative_path(path, tree.top).lower():
+        return True
+    for folder in tree.list_parents(os.path.dirname(path)):
+        for dockerfile in join_paths(folder, filter(is_dockerfile, tree.folders.get(folder, ()))):
+            if "supervisor" in tree.read_text(dockerfile):
+                return True
+    return False

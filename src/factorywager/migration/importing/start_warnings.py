@@ -1,0 +1,143 @@
+"""Word the warnings about ways of starting that miss the moved secrets, one for each kind."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ...model.home import shorten_path
+from ...model.paths import format_path, get_current_directory
+from ...model.plurals import join_first
+from ...model.shell import quote_argument
+from ...project.dotenv.committed_examples import may_be_real
+from ...project.dotenv.loaders import LOADERS
+from ...project.location import is_within
+
+if TYPE_CHECKING:
+    from ...project.dotenv.layout import DotenvLayout
+    from .detection.starts.record import BrokenStart
+    from .readers import RepositorySurvey
+
+_MAX_LISTED: Final = 4  # names or places in a warning, so that its advice is not lost among them
+_SHOWN_DEFAULT: Final = re.compile(r"[\w.!-]{1,32}")
+_PREFERS_FILE: Final = (
+    "the container will not get {names}, because CODE prefers the container's own copy of {file} to the environment "
+    "(LOADER); change it to prefer the environment"
+)
+
+
+class MovedSecrets(NamedTuple):
+    """The secrets that have left one dotenv file.
+
+    Attributes:
+        path: the file, absolute.
+        folder: that of its manifest.
+        references: those of `names` whose lines are variable references.
+        run_command: `fw run`, with the options that it needs to pass them.
+    """
+
+    path: str
+    folder: str
+    names: Sequence[str]
+    references: Collection[str]
+    run_command: str
+
+
+class _Warning(NamedTuple):
+    """What the starts of one kind have in common.  The dictionaries serve as ordered sets."""
+
+    places: dict[str, dict[str, None]]  # the Compose services, by file
+    files: dict[str, None]
+    names: dict[str, None]
+
+
+def add_profile_option(run_command: str, profile: str | None) -> str:
+    """A `fw run` command that selects a profile, if there is one."""
+    return run_command if profile is None else f"{run_command} --profile {quote_argument(profile)}"
+
+
+def list_moved_secrets(
+    layout: DotenvLayout, run_command: str = "fw run", profile: str | None = None
+) -> Iterator[MovedSecrets]:
+    """The secrets of each imported file that has any.
+
+    Args:
+        profile: that of the files without a mode.
+    """
+    for file in layout.imported:
+        names = [name for name, line in file.lines.items() if line.form != "value"]
+        references = [name for name in names if file.lines[name].form == "reference"]
+        command = add_profile_option(run_command, file.mode or profile)
+        if names:
+            yield MovedSecrets(file.path, layout.table.directory, names, references, command)
+
+
+def describe_broken_starts(
+    survey: RepositorySurvey, files: Iterable[MovedSecrets], *, is_repeat: bool = False
+) -> Iterator[str]:
+    """One warning for each way of starting that will miss some of these secrets.
+
+    Args:
+        is_repeat: whether to keep only those that following the advice would end, as `check` does.
+    """
+    warnings: dict[tuple[str, str, str], _Warning] = {}
+    for file in files:
+        for start in survey.find_broken_starts(file.path):
+            for text, names in _list_problems(survey, start, file, is_repeat=is_repeat):
+                is_elsewhere = "{run}" in text and not is_within(get_current_directory(), file.folder)
+                key = (text, file.run_command, f" (in {format_path(file.folder)})" if is_elsewhere else "")
+                warning = warnings.setdefault(key, _Warning({}, {}, {}))
+                warning.places.setdefault(_format_place(start.evidence, survey.top), {})[start.service] = None
+                warning.files[format_path(file.path)] = None
+                warning.names.update(dict.fromkeys(names))
+    for (text, run_command, where), warning in warnings.items():
+        places = [f"{path} ({_join(names)})" if any(names) else path for path, names in warning.places.items()]
+        first = next(iter(warning.names))
+        advice = text.format(file=_join(warning.files), names=_join(warning.names), name=first, run=run_command)
+        yield f"{_join(places)}: {advice}{where}"
+
+
+def describe_compose_defaults(survey: RepositorySurvey, file: MovedSecrets, values: Mapping[str, str]) -> Iterator[str]:
+    """A warning if Compose without `fw run` would silently use a default in place of one of these secrets.
+
+    Args:
+        values: those of the secrets, so that none is shown.
+    """
+    places: dict[str, None] = {}
+    defaults: dict[str, str] = {}
+    for default in survey.find_compose_defaults(file.path):
+        is_used = default.replaces_empty or default.name not in file.references  # an unexpanded reference is empty
+        if default.name in file.names and is_used and values.get(default.name) != default.text:
+            is_related = any(default.text in value or value in default.text for value in values.values() if value)
+            is_shown = _SHOWN_DEFAULT.fullmatch(default.text) and not is_related and not may_be_real(default.text)
+            places[format_path(default.path)] = None
+            defaults.setdefault(default.name, f'{default.name} ("{default.text}")' if is_shown else default.name)
+    if defaults:
+        yield (
+            f"{_join(places)}: without `fw run`, Compose will silently use the file's default for "
+            f"{', '.join(defaults.values())}; to make it fail instead, write ${{{next(iter(defaults))}:?}} there"
+        )
+
+
+def _list_problems(
+    survey: RepositorySurvey, start: BrokenStart, file: MovedSecrets, *, is_repeat: bool
+) -> Iterator[tuple[str, Sequence[str]]]:
+    """The text of each problem that a start has, and the secrets that it concerns."""
+    missing = [name for name in file.names if name not in start.passed]
+    # Whoever passes some of the secrets may have chosen them, and nothing would end a warning about the others.
+    is_untouched = len(missing) == len(file.names)
+    if missing and (not is_repeat or (start.is_repeated and is_untouched)):
+        yield start.text, missing
+    reader = survey.find_overriding_reader(file.path) if start.has_own_copy and file.references else None
+    if reader is not None and not is_repeat:
+        code = format_path(reader.evidence).replace("{", "{{").replace("}", "}}")
+        yield _PREFERS_FILE.replace("LOADER", LOADERS[reader.loader].title).replace("CODE", code), list(file.references)
+
+
+def _format_place(path: str, top: str) -> str:
+    return format_path(path) if is_within(path, top) else shorten_path(path)
+
+
+def _join(words: Iterable[str]) -> str:
+    return join_first(list(words), _MAX_LISTED)

@@ -1,0 +1,197 @@
+"""`import` names the ways of starting that will miss the secrets, and is silent about those that work."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from factorywager.migration.importing.readers import RepositorySurvey
+from factorywager.migration.importing.start_warnings import (
+    MovedSecrets,
+    describe_broken_starts,
+    describe_compose_defaults,
+)
+from harness.command_line import CommandLine
+
+from .test_readers import CONFIG, package, write_files
+from .workshop import OTHER, SECRET, import_files, run_env, write
+
+APP = {"package.json": package("dotenv"), "app.js": f"{CONFIG}()"}
+TOKEN = {".env": f"API_TOKEN={SECRET}\nPORT=3000\n"}
+SERVICE = "services:\n  app:\n    image: node\n"
+MOUNT = "    volumes: ['.:/app']\n"
+BUILD = "services:\n  app:\n    build: .\n"
+STAGES = "FROM node AS build\nWORKDIR /app\nCOPY . .\nFROM node\n"
+UNIT = "[Service]\nExecStart=/usr/bin/node app.js\n"
+PROGRAM = "[program:app]\ncommand=node app.js\n"
+JETBRAINS = '<component><configuration name="app" type="{}"><method v="2" /></configuration></component>'
+
+
+def write_launch_file(**configuration: object) -> dict[str, str]:
+    text = json.dumps({"configurations": [{"type": "node", "request": "launch", **configuration}]})
+    return {".vscode/launch.json": f"// a comment\n{text}"}
+
+
+def list_start_warnings(files: Mapping[str, str], file: str = ".env", *, is_repeat: bool = False) -> list[str]:
+    """The warnings for a project in the current folder, whose API_TOKEN has become a variable reference."""
+    top = Path.cwd()
+    write_files(top, {file: "API_TOKEN=x\n", **files})
+    moved = MovedSecrets(str(top / file), str(top), ["API_TOKEN"], ["API_TOKEN"], "fw run")
+    return list(describe_broken_starts(RepositorySurvey(str(top)), [moved], is_repeat=is_repeat))
+
+
+@pytest.fixture(autouse=True)
+def _enter_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+
+
+BROKEN = {
+    "any Compose file": ({"compose.dev.yaml": SERVICE + MOUNT}, "compose.dev.yaml (app): the container", True),
+    "mount from below": ({"docker/compose.yaml": f"{SERVICE}    volumes: ['..:/app']"}, "add ../.env to", True),
+    "mounted file": ({"compose.yaml": f"{SERVICE}    volumes: ['./.env:/app/.env']"}, "compose.yaml (app)", True),
+    "other env_file": ({"compose.yaml": f"{SERVICE}{MOUNT}    env_file: db.env", "db.env": "A=1"}, "(app)", True),
+    "built": ({"compose.prod.yaml": BUILD, "Dockerfile": "COPY . ."}, "compose.prod.yaml (app)", True),
+    "Dockerfile": ({"Dockerfile": "COPY --chown=a . /app"}, "Dockerfile: the image", False),
+    "copied file": ({"Dockerfile": "COPY .env* ./"}, "Dockerfile: the image", False),
+    "copied stage": ({"Dockerfile": f"{STAGES}COPY --from=build /app /app"}, "Dockerfile: the image", False),
+    "Makefile": ({"Makefile": "run:\n\tdocker run \\\n --env-file .env a"}, "Makefile: `docker --env-file", True),
+    "script": ({"package.json": package("dotenv", a="podman run --env-file=.env a")}, "package.json: `docker", True),
+    "README": ({"README.md": "docker run --env-file .env a", "Dockerfile": "COPY . ."}, "README.md: `docker", False),
+    "docker -v": ({"run.sh": 'docker run -v "$(pwd)/.env:/app/.env" a'}, "run.sh: `docker run` mounts", True),
+    "docker -p -v": ({"run.sh": "docker run -p 80:80 -v $PWD:/app a"}, "run.sh: `docker run` mounts", True),
+    "dev container": ({".devcontainer/devcontainer.json": '{"image": "node"}'}, "the dev container", False),
+    "runArgs": ({".devcontainer.json": '{"runArgs": ["--env-file", ".env"]}'}, "the dev container", True),
+    "envFile": (write_launch_file(envFile="${workspaceFolder}/.env"), "launch.json: an app that the editor", True),
+    "launch": (write_launch_file(program="app.js"), "launch.json: an app that the editor", False),
+    "JetBrains": ({".run/app.run.xml": JETBRAINS.format("NodeJSConfigurationType")}, "app.run.xml: an app", False),
+    "systemd": ({"deploy/shop.service": f"{UNIT}EnvironmentFile=-%h/shop/.env"}, "shop.service: the systemd", True),
+    "systemd and a loader": ({"shop.service": UNIT}, "shop.service: the systemd", False),
+    "Supervisor": ({"supervisord.conf": PROGRAM}, "supervisord.conf: Supervisor", False),
+    "pm2": ({"ecosystem.config.js": "", "README.md": "pm2 start app.js"}, "README.md, ecosystem.config.js: pm2", False),
+    "foreman": ({"lib/a.rake": "sh 'foreman export runit /etc/service'"}, "exported from the Procfile", False),
+    "Symfony": ({"composer.json": '{"require": {"symfony/dotenv": ""}}'}, "`clear_env = no`", False),
+    "Laravel": ({"composer.json": '{"require": {"laravel/framework": ""}}'}, "serve --no-reload", False),
+    "override": (
+        {"compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env", "app.js": f"{CONFIG}({{ override: true }})"},
+        "app.js prefers the container's own copy",
+        False,
+    ),
+}
+
+
+@pytest.mark.parametrize(("files", "text", "is_repeated"), BROKEN.values(), ids=BROKEN)
+def test_a_way_that_breaks_gets_one_warning(files: dict[str, str], text: str, is_repeated: bool) -> None:
+    [warning] = list_start_warnings({**APP, **files})
+    assert text in warning
+    assert "API_TOKEN" in warning
+    assert list_start_warnings({}, is_repeat=True) == [warning] * is_repeated
+
+
+WORKING = {
+    "env_file": {"compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env"},
+    "environment": {"compose.yaml": f"{SERVICE}{MOUNT}    environment: [API_TOKEN]"},
+    "overlay": {"compose.yaml": f"{SERVICE}    env_file: .env", "compose.dev.yaml": f"services:\n  app:\n{MOUNT}"},
+    "extends": {"compose.yaml": f"{SERVICE}    env_file: .env\n  worker:\n    extends: app\n{MOUNT}"},
+    "another machine": {"compose.prod.yaml": f"{SERVICE}{MOUNT}    env_file: .env.prod"},
+    "nginx": {"compose.yaml": f"services:\n  web:\n    image: nginx:alpine\n{MOUNT}"},
+    "ignored": {"compose.yaml": BUILD, "Dockerfile": "COPY . .", ".dockerignore": "**/.env*\n!.env.example"},
+    "earlier stage": {"Dockerfile": f"{STAGES}COPY --from=build /app/dist dist"},
+    "-e": {"run.sh": "docker run --env-file .env -e API_TOKEN a"},
+    "Compose's --env-file": {"README.md": "docker compose --env-file .env run a"},
+    "a tool's container": {"Makefile": "lint:\n\tdocker run --rm -v $(PWD):/app linter"},
+    "remoteEnv": {".devcontainer.json": '{"remoteEnv": {"API_TOKEN": "${localEnv:API_TOKEN}"}}'},
+    "socket": {".devcontainer.json": '{"containerEnv": {"FACTORYWAGER_SOCKET": "/run/fw/socket"}}'},
+    "attach": write_launch_file(request="attach", program="app.js"),
+    "browser": write_launch_file(type="chrome", runtimeArgs=[]),
+    "launch with fw": write_launch_file(runtimeExecutable="fw", envFile=".env"),
+    "JetBrains attaches": {".idea/workspace.xml": JETBRAINS.format("ChromiumRemoteDebugType")},
+    "unit with fw": {"a.service": "[Service]\nEnvironmentFile=.env\nExecStart=%h/bin/fw run -- node app.js"},
+    "the server's file": {"a.service": f"{UNIT}EnvironmentFile=/etc/shop/.env"},
+    "Supervisor in an image": {"supervisord.conf": PROGRAM, "Dockerfile": "CMD supervisord"},
+    "pm2 in front": {"ecosystem.config.js": "", "package.json": package("dotenv", a="pm2 start --no-daemon")},
+    "no loader": {"package.json": "{}", "app.js": "", "compose.yaml": SERVICE + MOUNT, "Dockerfile": "COPY . ."},
+    "invalid files": {"compose.yaml": "services: [", ".vscode/launch.json": "[", "Dockerfile": "COPY\nFROM --a"},
+}
+
+
+@pytest.mark.parametrize("files", WORKING.values(), ids=WORKING)
+def test_a_way_that_works_gets_none(files: dict[str, str]) -> None:
+    assert list_start_warnings({**APP, **files}) == []
+
+
+def test_a_mount_of_a_monorepo_has_the_files_of_its_apps() -> None:
+    files = {"api/package.json": package("dotenv"), "compose.yaml": SERVICE + MOUNT}
+    [warning] = list_start_warnings(files, "api/.env")
+    assert "add api/.env to the service's `env_file`" in warning
+
+
+@pytest.mark.parametrize(
+    ("written", "shown"),
+    [
+        ("${API_TOKEN:-changeme}", 'API_TOKEN ("changeme");'),
+        (f"${{API_TOKEN:-{OTHER}}}", "API_TOKEN;"),
+        (f"${{API_TOKEN:-{SECRET[:4]}}}", "API_TOKEN;"),
+        (f"${{API_TOKEN:-{SECRET}}}", None),
+        ("${API_TOKEN:-}${API_TOKEN:?}$${API_TOKEN:-a}${PORT:-80} # ${API_TOKEN:-a}", None),
+    ],
+)
+def test_a_compose_default_is_shown_unless_it_may_be_secret(written: str, shown: str | None) -> None:
+    top = Path.cwd()
+    write_files(top, {**TOKEN, "compose.yaml": f"{SERVICE}    command: a {written}\n"})
+    moved = MovedSecrets(str(top / ".env"), str(top), ["API_TOKEN"], [], "fw run")
+    warnings = describe_compose_defaults(RepositorySurvey(str(top)), moved, {"API_TOKEN": SECRET})
+    assert [f"default for {shown}" in each for each in warnings] == [True] * (shown is not None)
+
+
+# --- through the command ------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("option", ["--dry-run", "--yes"])
+def test_the_warning_needs_no_question(command: CommandLine, option: str) -> None:
+    said = import_files(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT}, option)
+    assert said.count("warning") == said.count("warning: compose.dev.yaml (app)") == 1
+
+
+def test_an_installed_unit_is_named_until_it_uses_run(command: CommandLine) -> None:
+    folder = Path(command.env.get("XDG_CONFIG_HOME") or f"{command.env['HOME']}/.config", "systemd/user")
+    unit = f"{UNIT}EnvironmentFile={command.directory}/.env\n"
+    write_files(folder, {"shop.service": unit, "other.service": f"{UNIT}EnvironmentFile=%h/other/.env\n"})
+    said = import_files(command, TOKEN)
+    assert ("shop.service: the systemd service" in said, "other.service" in said) == (True, False)
+    assert "shop.service" in command("check").err
+    write_files(folder, {"shop.service": unit.replace("ExecStart=", "ExecStart=/usr/bin/fw run -- ")})
+    assert "warning" not in command("check").err
+
+
+def test_a_secret_that_only_docker_reads_moves_once_it_is_passed(command: CommandLine) -> None:
+    script = "docker run --env-file .env app\n"
+    assert "add `-e NAME` to that command" in import_files(command, {**TOKEN, "run.sh": script}, status=20)
+    passing = script.replace(" app", " -e API_TOKEN app")
+    import_files(command, {"run.sh": passing + script}, status=20)
+    assert "warning" not in import_files(command, {"run.sh": passing})
+    assert run_env(command)["API_TOKEN"] == SECRET
+
+
+def test_the_start_line_has_the_profile_that_got_the_secrets(command: CommandLine) -> None:
+    said = import_files(command, {".env.staging": f"API_TOKEN={SECRET}\n"}, ".env.staging")
+    assert ("warning" in said, "Start your app:      fw run --profile staging -- COMMAND" in said) == (False, True)
+    assert run_env(command, "--profile", "staging")["API_TOKEN"] == SECRET
+
+
+def test_the_advice_has_the_profile_of_the_import(command: CommandLine) -> None:
+    import_files(command, {".env.staging": f"OTHER_TOKEN={OTHER}\n"}, ".env.staging")
+    write(command, {**APP, "run.sh": "docker run --env-file .env app"})
+    said = import_files(command, TOKEN, ".env", "--profile", "staging")
+    assert "Start your app:      fw run --profile staging -- node app.js" in said
+    assert "`fw run --profile staging --only API_TOKEN -- docker run -e API_TOKEN" in said
+    assert run_env(command, "--profile", "staging", "--only", "API_TOKEN")["API_TOKEN"] == SECRET
+
+
+def test_the_shells_precedence_is_named_only_if_it_applies(command: CommandLine) -> None:
+    write(command, {**APP, **TOKEN, "run.sh": "source .env"})
+    assert "warning" not in command("import", "--dry-run").err
+    assert "API_TOKEN: a variable set in your shell" in command("import", "--dry-run", env={"API_TOKEN": "a"}).err

@@ -1,0 +1,76 @@
+"""The advice of `import` is followed with the real Compose and PHP, and the value arrives."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from urllib.request import ProxyHandler, build_opener
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.imported import Project, make_secret
+from harness.loader_apps import APPS
+from harness.loaders import PROBES, Probe
+from harness.parts import require
+
+pytestmark = pytest.mark.long
+
+MOVED = {"API_TOKEN": make_secret("API_TOKEN")}
+FILES = {**APPS["dotenv"].files, ".env": f"API_TOKEN={MOVED['API_TOKEN']}\nPORT=3000\n"}
+SERVICE = "services:\n  app:\n    image: app\n"
+
+
+def make_compose_probe(path: str) -> Probe:
+    return Probe("compose-env-file", f"{PROBES['compose'].words.split()[0]} -p probe -f {path} config --format json")
+
+
+@pytest.mark.parametrize("rival", [{}, {".env.test": "API_TOKEN=\n"}], ids=["alone", "beside .env.test"])
+def test_a_service_that_mounts_the_project(command: CommandLine, rival: dict[str, str]) -> None:
+    path = "docker/compose.dev.yaml"
+    service = f"{SERVICE}    volumes: ['..:/app']\n"
+    project = Project(command, {**FILES, **rival, path: service}, MOVED)
+    [file] = re.findall(r"add (\S+) to the service's `env_file`", project.run_import(moved=MOVED))
+    assert project.read(make_compose_probe(path), through_fw=True) == {"API_TOKEN": None}
+    (project.root / path).write_text(f"{service}    env_file: {file}\n")
+    done = command("import")
+    assert (done.status, "warning" in done.err) == (0, False), done.err
+    container = project.read(make_compose_probe(path), through_fw=True)
+    assert container == MOVED
+    # The app's own loader then finds the mounted file, in the container's environment.
+    assert project.read(PROBES["dotenv"], MOVED, through_fw=False) == MOVED
+
+
+def test_a_default_for_a_secret(command: CommandLine) -> None:
+    service = f"{SERVICE}    environment:\n      API_TOKEN: "
+    project = Project(command, {".env": FILES[".env"], "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
+    said = project.run_import(moved=MOVED)
+    probe = make_compose_probe("compose.yaml")
+    assert f'default for API_TOKEN ("{project.read(probe, through_fw=False)["API_TOKEN"]}")' in said
+    (project.root / "compose.yaml").write_text(service + re.findall(r"write (\S+) there", said)[0])
+    assert project.read(probe, through_fw=True) == MOVED
+    words = probe.build_command(project.root, MOVED)
+    forgotten = subprocess.run(words, cwd=project.root, env=command.env, capture_output=True, timeout=120, check=False)
+    assert (forgotten.returncode != 0, b"API_TOKEN" in forgotten.stderr) == (True, True)
+
+
+PAGE = """<?php
+require 'Symfony/Component/Dotenv/autoload.php';
+(new Symfony\\Component\\Dotenv\\Dotenv())->loadEnv(__DIR__ . '/.env');
+echo $_ENV['API_TOKEN'] ?? '';
+"""
+
+
+def test_phps_own_server(command: CommandLine) -> None:
+    require("php")
+    project = Project(command, {**APPS["symfony"].files, ".env": FILES[".env"], "index.php": PAGE}, MOVED)
+    [advice] = re.findall(r"`fw (run .*) …`", project.run_import(moved=MOVED))
+    words = [sys.executable, "-m", "factorywager", *advice.split(), "127.0.0.1:0"]
+    with subprocess.Popen(words, cwd=project.root, env=command.env, stderr=subprocess.PIPE, text=True) as server:
+        try:
+            address = next(found[0] for line in server.stderr if (found := re.search(r"http://[\d.:]+", line)))
+            with build_opener(ProxyHandler({})).open(address, timeout=120) as response:
+                assert response.read().decode() == MOVED["API_TOKEN"]
+        finally:
+            server.terminate()
