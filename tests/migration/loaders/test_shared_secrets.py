@@ -100,6 +100,7 @@ def test_leaving_writes_a_shared_secret_for_the_apps_or_names_it(user):
 def test_the_advice_for_an_app_s_profile_names_its_folder(user):
     _import(user)
     write(user, {"apps/api/.env.production": f"DB_PASSWORD={OTHER}\n"})
-    said = " ".join(user.fw("import apps/api/.env.production").err.split())
-    assert "`fw run --profile production` in apps/api" in said
-    assert _parse(user.shell("cd apps/api; fw run --profile production -- node app.js")) == [[OTHER, ""]]
+    said = user.fw("import apps/api/.env.production").out.decode()
+    start = said.partition("Start your app:")[2].splitlines()[0].partition(" -- ")[0].strip()
+    assert start == "cd apps/api && fw run --profile production"
+    assert _parse(user.shell(f"{start} -- node app.js")) == [[OTHER, ""]]
