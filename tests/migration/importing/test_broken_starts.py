@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Mapping
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -15,6 +17,7 @@ from factorywager.migration.importing.start_warnings import (
     describe_compose_defaults,
 )
 from harness.command_line import CommandLine
+from harness.shell import Question, Shell
 
 from .test_readers import CONFIG, package, write_files
 from .workshop import OTHER, SECRET, import_files, run_env, write
@@ -51,6 +54,7 @@ def _enter_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 BROKEN = {
     "any Compose file": ({"compose.dev.yaml": SERVICE + MOUNT}, "compose.dev.yaml (app): the container", True),
+    "any name": ({"local.yml": SERVICE + MOUNT}, "local.yml (app): the container", True),
     "mount from below": ({"docker/compose.yaml": f"{SERVICE}    volumes: ['..:/app']"}, "add ../.env to", True),
     "mounted file": ({"compose.yaml": f"{SERVICE}    volumes: ['./.env:/app/.env']"}, "compose.yaml (app)", True),
     "other env_file": ({"compose.yaml": f"{SERVICE}{MOUNT}    env_file: db.env", "db.env": "A=1"}, "(app)", True),
@@ -154,6 +158,16 @@ def test_a_compose_default_is_shown_unless_it_may_be_secret(written: str, shown:
 def test_the_warning_needs_no_question(command: CommandLine, option: str) -> None:
     said = import_files(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT}, option)
     assert said.count("warning") == said.count("warning: compose.dev.yaml (app)") == 1
+
+
+@pytest.mark.long
+def test_the_warning_comes_once_and_before_the_question(command: CommandLine) -> None:
+    write(command, {**APP, **TOKEN, "compose.dev.yaml": SERVICE + MOUNT})
+    questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "*")]
+    with closing(Shell(command.env, command.directory)) as shell:
+        shown = shell.type(f"{sys.executable} -m factorywager import", questions).text
+    before, _, after = shown.partition("[Y/n/choose]")
+    assert ("warning: compose.dev.yaml" in before, "warning" in after, "Moved 1 secret" in after) == (True, False, True)
 
 
 def test_an_installed_unit_is_named_until_it_uses_run(command: CommandLine) -> None:

@@ -20,13 +20,17 @@ _UNREADABLE: Final = "; check that its containers still get the secrets from {fi
 _RAW: Final = Caveat("{evidence} reads {file} with `format: raw`, so that container will not get the moved secrets")
 
 
-def read_compose_text(tree: RepositoryTree, path: str) -> str:
-    """The text of a Compose file; empty for any other file."""
+def read_compose_text(tree: RepositoryTree, path: str, sign: bytes = b"env_file") -> str:
+    """The text of a Compose file; empty for any other file.
+
+    Args:
+        sign: a pattern that shows, beside ``services:``, that a file with an unusual name is one.
+    """
     name = os.path.basename(path)
     if not name.endswith((".yml", ".yaml")) or is_template(name) or "lock" in name:
         return ""
     raw = tree.read_bytes(path)
-    is_compose = _COMPOSE.fullmatch(name) or (b"env_file" in raw and b"services:" in raw)
+    is_compose = _COMPOSE.fullmatch(name) or (b"services:" in raw and re.search(sign, raw))
     return decode_yaml(raw) if is_compose else ""
 
 

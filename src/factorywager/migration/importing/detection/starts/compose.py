@@ -21,6 +21,7 @@ from .record import BrokenStart, list_files_below
 _DEFAULT_NAME: Final = re.compile(r"(?:docker-)?compose(?:\.override)?\.ya?ml")
 # These mount the project for its static files or data, and do not run the app.
 _SERVER_IMAGE: Final = re.compile(r"(?:.*/)?(?:nginx|caddy|httpd|traefik|postgres|mysql|mariadb|mongo|redis)(?::.*)?")
+_SERVICE_KEY: Final = rb"(?m)^[ \t]+(?:image|build|volumes|env_file):"
 _DEFAULT: Final = re.compile(r"(?<!\$)\$\{(\w+)(:?)-([^$}][^}]*)\}")
 _CONTAINER: Final = (
     "the container has its own copy of {file}, and will not get {names} from it; add RELATIVE to the service's "
@@ -57,7 +58,7 @@ class ComposeDefault(NamedTuple):
 def list_services(tree: RepositoryTree, path: str) -> list[ComposeService]:
     """The services of a file; none if it is not a valid Compose file."""
     with suppress(CorruptError):  # `find_compose_uses` reports it
-        documents = read_documents(read_compose_text(tree, path), path)
+        documents = read_documents(read_compose_text(tree, path, _SERVICE_KEY), path)
         return [ComposeService(path, *each) for each in list_definitions(documents, "services")]
     return []
 
@@ -66,7 +67,7 @@ def find_compose_defaults(tree: RepositoryTree, file: str) -> Iterator[ComposeDe
     """The defaults of the Compose files that read this dotenv file by themselves."""
     folder, name = os.path.split(file)
     for path in join_paths(folder, tree.folders.get(folder, ()) if name == ".env" else ()):
-        for variable, colon, text in _DEFAULT.findall(blank_yaml_comments(read_compose_text(tree, path))):
+        for variable, colon, text in _DEFAULT.findall(blank_yaml_comments(read_compose_text(tree, path, _SERVICE_KEY))):
             yield ComposeDefault(path, variable, text, bool(colon))
 
 

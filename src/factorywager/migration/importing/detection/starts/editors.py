@@ -48,7 +48,7 @@ def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]
             named = locate_dotenv_files(tree, [workspace], ENV_FILE_OPTION.findall(text))
             yield BrokenStart(_DEV_CONTAINER, path, named, passed, is_repeated=True)
             below = list_files_below(tree, workspace)
-            yield BrokenStart(_DEV_CONTAINER, path, below, passed, needs_loader=True, has_own_copy=True)
+            yield BrokenStart(_DEV_CONTAINER, path, below, passed, has_own_copy=True)
 
 
 def find_jetbrains_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
