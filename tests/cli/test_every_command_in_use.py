@@ -230,3 +230,22 @@ def test_the_root_forwards_a_command_source_that_it_trusts(user):
     assert done.status == 0, done.err
     assert "TOOL_TOKEN" in done.err.partition("Forwarding")[2]
     assert "run `fw allow` there" in done.err
+
+
+@pytest.mark.long
+def test_a_broken_manifest_of_an_app_is_named(user):
+    (user.directory / "apps/web/factorywager.toml").write_text("<<<<<<< HEAD\n")
+    for line, status in {
+        "run -- true": 2,
+        "scan . --protected": 21,
+        f"store export --format bitwarden --output {user.home}/export.json": 22,
+        "protect --project --yes": 21,
+    }.items():
+        done = user.fw(line)
+        assert (done.status, "apps/web" in done.err) == (status, True), done.err
+
+
+@pytest.mark.external
+def test_scanning_staged_files_asks_for_a_repository(command):
+    done = command("scan", "--staged")
+    assert (done.status, "inside a git repository" in done.err) == (2, True), done.err

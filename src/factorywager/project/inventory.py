@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 PlaceKind: TypeAlias = Literal["store", "env", "dotenv", "file", "forwarded", "command", "prompt", "lease", "manifest"]
 
 _RUN_ONLY_KINDS: Final = ("command", "prompt", "lease")
+# Stands for the variables of a manifest that cannot be loaded, which may be secrets.
+_UNKNOWN: Final = Declaration("*", {"secret": True, "required": False, "deliver": "run", "chain": ()})
 
 
 class ValueLocation(NamedTuple):
@@ -133,16 +135,14 @@ class Inventory:
         try:
             self.resolvers += first.open_members()
         except FactoryWagerError as error:
-            self._add([ValueLocation(Declaration("*", {}), "manifest", "a member of the monorepo", first, error=error)])
+            self._add([ValueLocation(_UNKNOWN, "manifest", "a member of the monorepo", first, error=error)])
         for resolver in list(self.resolvers):
             for profile in resolver.project.profiles:
                 try:
                     if profile not in resolver.manifest.profiles:
                         self.resolvers.append(resolver.open_directory(resolver.project.directory, profile))
                 except FactoryWagerError as error:
-                    self._add(
-                        [ValueLocation(Declaration("*", {}), "manifest", f"the profile {profile}", first, error=error)]
-                    )
+                    self._add([ValueLocation(_UNKNOWN, "manifest", f"the profile {profile}", first, error=error)])
 
     def _add(self, places: Sequence[ValueLocation]) -> None:
         for place in places:

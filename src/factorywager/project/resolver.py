@@ -173,7 +173,11 @@ class Resolver:
         below = os.path.join(self.project.directory, "")
         for folder in self.manifest.members:
             if folder.startswith(below) and os.path.isdir(folder):
-                member = self.open_directory(folder, None)
+                try:
+                    member = self.open_directory(folder, None)
+                except ArgumentValueError as error:  # its locations are relative to the app's folder
+                    error.message = f"{format_path(folder)}: {error.message}"
+                    raise
                 if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
                     yield member
 

@@ -92,7 +92,9 @@ def read_staged() -> Steps[StagedFiles]:
     try:
         return StagedFiles(parse_staged((yield from read_git_output(*_DIFF_STAGED))))
     except PlatformError as error:
-        raise ArgumentValueError("cannot read the staged changes", hint=error.message) from None
+        is_outside = "unknown option `cached'" in error.message  # outside a repository, `git diff` compares two files
+        hint = "run this command inside a git repository" if is_outside else error.message
+        raise ArgumentValueError("cannot read the staged changes", hint=hint) from None
 
 
 def parse_pre_push(remote: str, lines: str) -> PushedObjects:
