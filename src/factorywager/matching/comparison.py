@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from functools import cache
+from functools import cache, cached_property
 from typing import Final, NamedTuple
 
 from .escapes import list_escapes
@@ -124,8 +124,12 @@ class TextMatcher:
     def __init__(self, value: Data, *, wrapped: bool = False) -> None:
         self._value = value
         self._wrapped = wrapped
-        self._may_wrap = _ONE_WORD.fullmatch(value) is not None
         self.partial_length: int | None = None
+
+    @cached_property
+    def _may_wrap(self) -> bool:
+        """Computed only on demand: it reads the whole value, and most comparisons fail within a few bytes."""
+        return _ONE_WORD.fullmatch(self._value) is not None
 
     def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:  # noqa: PLR0912 - one loop
         """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation."""
