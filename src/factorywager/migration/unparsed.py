@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 _MAX_BYTES: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
 _OPAQUE_FORMATS: Final = ("keepass", "1password", "authenticator")
 _WORD: Final = re.compile(r"""(?:(?P<name>[\w-]+)=)?(?P<value>[^\s"'=\\]+)""")
+# The line that `import` leaves for each secret. Judging those would take a tenth of `check` with 200 secrets.
+_COMMENTED_REFERENCE: Final = re.compile(rb"(?m)^# (?:export )?\w+=fw://[a-z0-9._%-]+/[a-z0-9._-]+(?=\r?$)")
 
 
 class UnparsedSecret(NamedTuple):
@@ -37,7 +39,7 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
         return []
     if source.is_encrypted:
         return []
-    rest = bytearray(source.raw)
+    rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
     for found in source.values:
         if found.origin is None and describe_indirect_value(found.value.strip()) is not None:
             continue  # it stays, with the secret that may be a part of it

@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import CorruptError, NotFoundError
 from ..flow import Deadline, Flow, Work
-from ..formats import keepass, registry, sops
+from ..formats import registry, sops
 from ..formats.found import FoundValue
-from ..formats.recognition import detect_format
 from ..model import Secret
 from ..model.paths import identify_path
 from ..system.files.descriptor import FileErrors
@@ -96,8 +95,8 @@ def read_value_file(
             return ValueFile(title, path, kind, raw, kind.read(raw, title, os.environ))
         except CorruptError:  # sops accepts lines that other parsers reject; see `project.sops_decryption`
             return ValueFile(title, path, kind, raw, ())
-    kind = registry.with_secret_fields(wanted or detect_format(raw, title), columns)
-    if password is not None and kind.name == keepass.name and keepass.is_database(raw):
+    kind = registry.with_secret_fields(wanted or _detect_format(raw, title), columns)
+    if password is not None and kind.name == "keepass" and _is_keepass_database(raw):
         from .keepass_process import read_keepass
 
         typed_password = password(title)
@@ -109,6 +108,18 @@ def read_value_file(
     if path is None and kind.name == "dotenv":
         values = sops.flag_ambiguous(raw, values)
     return ValueFile(title, path, kind, raw, values)
+
+
+def _detect_format(raw: bytes, title: str) -> Format:
+    from ..formats.recognition import detect_format  # `check` and `status` know their formats, and need not load it
+
+    return detect_format(raw, title)
+
+
+def _is_keepass_database(raw: bytes) -> bool:
+    from ..formats.keepass import is_database
+
+    return is_database(raw)
 
 
 def read_raw(filename: str, deadline: Deadline) -> Flow[bytes]:
@@ -128,7 +139,7 @@ def parse_value_file(raw: bytes, filename: str, environment: Mapping[str, str]) 
         filename: its name.
         environment: the variables for ``${NAME}``.
     """
-    kind = detect_format(raw, filename)
+    kind = _detect_format(raw, filename)
     return ValueFile(filename, None, kind, raw, kind.read(raw, filename, environment))
 
 
