@@ -25,8 +25,9 @@ SMALL, LARGE = 20, 200
 # Sorting, and a loop that skips its first items, exceed the factor of ten a little. A quadratic count has a hundred.
 MAX_GROWTH = 15
 MIN_CALLS = 300  # of a function; fewer may come from a path that only the larger project takes
-# `scan` switches to another search when it has many values.
-OTHER_ALGORITHMS = ("matching/anchors.py", "addons/scan/searcher.py")
+# Not counted: `scan` switches to another search when it has many values, and the garbage collector decides when the
+# locked memory of earlier commands is freed.
+UNCOUNTED = ("matching/anchors.py", "addons/scan/searcher.py", "model/locked.py")
 
 
 class Step(NamedTuple):
@@ -104,7 +105,7 @@ def list_excesses(step, small, large):
             yield f"fw {step.line}: {label} grow from {before} to {after}"
     for function, after in large["functions"].items():
         before = small["functions"].get(function, 0)
-        if after > max(before * MAX_GROWTH, MIN_CALLS) and not function.startswith(OTHER_ALGORITHMS):
+        if after > max(before * MAX_GROWTH, MIN_CALLS) and not function.startswith(UNCOUNTED):
             yield f"fw {step.line}: calls of {function} grow from {before} to {after}"
 
 
