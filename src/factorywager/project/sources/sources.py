@@ -21,7 +21,7 @@ from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource,
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
-    from ...stores.store import Store
+    from ...stores.choice import StoreChoice
     from ...system.programs import ProjectCommandRunner
     from ..project import Project
     from .lease_source import LeaseProvider
@@ -51,7 +51,7 @@ class ProjectSources:
         self._leases = leases
         self._stores: dict[str, StoreSource] = {}
         # By address, shared with the other folders and profiles. Each may close one: it reopens on its next use.
-        self.team_stores: dict[str, Store] = {}
+        self.team_stores: dict[str, StoreChoice] = {}
         self.served_path: str | None = None  # see `Resolver.exclude_served_file`
 
     def open_all(self, *, ask: bool, update_cache: bool = False) -> Mapping[str, Source]:
@@ -329,13 +329,15 @@ class ProjectSources:
         settings = self._settings or Settings.current()
         if kind != "team" or find_store_address(kind, settings):
             return self._operations.on(open_store_by_name(kind, f"the source {name}", settings))
+        from ...stores.choice import as_choice
         from ...stores.team import storage
 
         where = storage.format_store_name(self._project.directory)
         if self._project.branch:  # the file is on that branch too, so no search finds it
             where = f"{kind}://{self._project.root}"
         if where not in self.team_stores:
-            self.team_stores[where] = open_store_by_name(kind, f"the source {name}", settings.under(store=where))
+            store = open_store_by_name(kind, f"the source {name}", settings.under(store=where))
+            self.team_stores[where] = as_choice(store)
         return self._operations.on(self.team_stores[where])
 
 

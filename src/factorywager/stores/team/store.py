@@ -57,6 +57,8 @@ class TeamStore:
 
         self._access = TeamAccess(place, settings, key_store)
         self._damage: tuple[bytes, Sequence[str]] = (b"", ())  # the file that was last searched, and the result
+        # The file and the IDs of the keys with which it was last listed, and the results.
+        self._listings: tuple[object, dict[str | None, builtins.list[Info]]] = (None, {})
 
     def close(self) -> None:
         self._access.close()
@@ -215,17 +217,14 @@ class TeamStore:
         """List the entries. One with conflicting values is listed once, with the dates of the later value."""
         opened = yield from self._access.read(terms)
         _warn_if_damaged(opened)
-        found = []
-        for ref in _list_refs(opened, service):
-            try:
-                lines = opened.current_lines(ref)
-            except CorruptError:
-                found.append(Info(*ref, STORE))
-                continue
-            if not lines[0].gone:
-                line = max(lines, key=lambda each: each.at)
-                found.append(Info(*ref, STORE, parse_time(line.made), parse_time(line.at), parse_time(line.expires)))
-        return sorted(found)
+        state = opened.raw, tuple(opened.keys)
+        listed, by_service = self._listings
+        if listed != state:
+            by_service = {}
+            self._listings = state, by_service
+        if service not in by_service:
+            by_service[service] = _list_infos(opened, service)
+        return by_service[service].copy()
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from ..snapshots import SnapshotWatch
@@ -267,6 +266,20 @@ def _warn_if_damaged(opened: UnlockedTeamFile) -> None:
             f"results"
         )
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
+
+
+def _list_infos(opened: UnlockedTeamFile, service: str | None) -> builtins.list[Info]:
+    found = []
+    for ref in _list_refs(opened, service):
+        try:
+            lines = opened.current_lines(ref)
+        except CorruptError:
+            found.append(Info(*ref, STORE))
+            continue
+        if not lines[0].gone:
+            line = max(lines, key=lambda each: each.at)
+            found.append(Info(*ref, STORE, parse_time(line.made), parse_time(line.at), parse_time(line.expires)))
+    return sorted(found)
 
 
 def _list_refs(opened: UnlockedTeamFile, service: str | None) -> builtins.list[Ref]:
