@@ -11,6 +11,11 @@ pytestmark = pytest.mark.external
 TOKEN = "tok_9fj3Kd82mfLq0zXw7Vb1"
 NEW_TOKEN = "tok_Lq0zXw7Vb19fj3Kd82mf"
 DOTENV = f"API_TOKEN={TOKEN}\nPORT=3000\n"
+_RECORD_SERVICE = """
+import os
+from factorywager.project.folder_services import plan_service_record
+plan_service_record(os.getcwd(), 'local.shop').write()
+"""
 
 
 @pytest.fixture
@@ -52,3 +57,18 @@ def test_an_import_is_undone_after_a_move_that_left_a_link(user, tmp_path, named
     assert (shop / ".env").read_text() == DOTENV
     assert sorted(path.name for path in shop.iterdir()) == [".env"]
     assert "api" not in user.do("list --all").lower()
+
+
+@pytest.mark.long
+def test_a_folder_s_service_is_restored_into_a_linked_home(user, tmp_path):
+    """A backup records a folder below the home directory relative to it."""
+    user.shell(f'python -c "{_RECORD_SERVICE}"')
+    user.do("set api-token --service local.shop", TOKEN)
+    (tmp_path / "new-disk" / "shop").mkdir(parents=True)
+    (tmp_path / "new-home").symlink_to("new-disk")
+    user.shell(f"ssh-keygen -q -t ed25519 -N '' -f {tmp_path}/key")
+    user.do(["store", "backup", tmp_path / "backup.age", "--to", tmp_path / "key.pub"])
+    returning = User(tmp_path / "new-home")
+    returning.do(["store", "restore", tmp_path / "backup.age", "--key", tmp_path / "key"])
+    returning.directory = returning.home / "shop"
+    assert returning.do("get api-token").strip() == TOKEN

@@ -124,3 +124,57 @@ def test_a_trusted_key_that_1_5_recorded_as_typed_is_found(computer: Computer, t
     assert "may have been replaced" in rejected
     (shop / "factorywager.team").write_bytes(own)
     computer.run_steps((real, "--store team set token made-up --yes"))
+
+
+def test_files_on_another_drive_can_be_named(computer: Computer) -> None:
+    computer.create_project("Store")
+    (computer.code / "Store" / "app.py").write_text("import os\nprint(os.environ['PORT'])\n")
+    (computer.root / ".env").write_text(DOTENV)
+    (computer.code / "more.env").write_text("PORT=4000\n")
+    (computer.code / "template").write_text("{{ API_TOKEN }}")
+    here = computer.wine.path(computer.root)
+    *_, ran = computer.run_steps(
+        (here, "import --yes"),
+        (here, r"import --yes D:\Code\Store\.env"),
+        (here, r"inject D:\Code\template -o D:\Code\filled --force"),
+        (here, r"export --secrets -o D:\Code\exported --force"),
+        (here, r"scan D:\Code\Store"),
+        (here, r"secret migrate --list"),
+        (here, r"import --undo D:\Code\Store\.env"),
+        (here, rf"run --env-file D:\Code\more.env -- {computer.python} D:\Code\Store\app.py"),
+    )
+    assert ran.splitlines()[-1] == "4000"
+    assert (computer.code / "filled").read_text() == TOKEN
+    assert (computer.code / "Store" / ".env").read_text() == DOTENV
+
+
+def test_a_shown_path_leads_to_its_file(computer: Computer) -> None:
+    r"""Windows applies ``..`` to the typed directory, so from a link it misses the real parent."""
+    (computer.code / "Mono" / "web").mkdir(parents=True)
+    link = computer.root / "web"
+    link.symlink_to(computer.code / "Mono" / "web")
+    code = (
+        "import os, sys; from factorywager.model.paths import format_path\n"
+        "os.chdir(sys.argv[1]); print(*map(format_path, sys.argv[2:]))"
+    )
+    paths = [r"D:\Code\Mono\web\.env", r"D:\Code\Mono\.env"]
+    shown = [
+        computer.wine.python("-c", code, directory, *paths, env=computer.env).out.decode().split()
+        for directory in (r"C:\Code\Mono\web", computer.wine.path(link), "C:\\")
+    ]
+    assert shown == [[".env", r"..\.env"], [".env", paths[1]], paths]
+
+
+def test_a_folder_keeps_its_service_behind_a_link(computer: Computer) -> None:
+    """One record is under the real path. The other is from before the folder moved to ``D:`` and left a link."""
+    for name in ("Real", "Moved"):
+        (computer.code / name).mkdir()
+    code = (
+        "import os; from factorywager.project.folder_services import *\n"
+        "plan_service_record(os.path.abspath('D:/Code/Real'), 'local.real').write()\n"
+        "plan_service_record(os.path.abspath('C:/Code/Moved'), 'local.moved').write()\n"
+        "for name in ('Real', 'Moved'):\n"
+        "    os.chdir('C:/Code/' + name); print(*list_current_services(None))"
+    )
+    done = computer.wine.python("-c", code, env=computer.env)
+    assert done.out.split() == [b"local.real", b"local.moved"], done
