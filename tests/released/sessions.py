@@ -18,7 +18,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -209,8 +209,15 @@ def play_example(name: str, place: str, home: Path, run: Run) -> list[str]:
     directory.mkdir()
     if place == "inside a project":
         (directory / "factorywager.toml").write_text(MANIFEST)
+    return play_lines(EXAMPLES[name][1].splitlines(), directory, run, lambda words: words[0] in _PRINT_DATA)
+
+
+def play_lines(
+    commands: Iterable[str], directory: Path, run: Run, prints_data: Callable[[Sequence[str]], bool]
+) -> list[str]:
+    """Run lines, starting in a directory; the results have the output of those that print data."""
     results = []
-    for line in map(str.strip, EXAMPLES[name][1].splitlines()):
+    for line in map(str.strip, commands):
         match shlex.split(line):
             case ["cd", path]:
                 directory = (directory / path).resolve()
@@ -224,7 +231,7 @@ def play_example(name: str, place: str, home: Path, run: Run) -> list[str]:
             case words:
                 words, given = (words[:-2], words[-1]) if "<<<" in words else (words, "")
                 status, output = run(words, given.encode(), directory)
-                data = f" {output.decode()!r}" if words[0] in _PRINT_DATA else ""
+                data = f" {output.decode()!r}" if prints_data(words) else ""
                 results.append(f"{line} => {status}{data}")
     return results
 

@@ -96,7 +96,7 @@ class PendingDeclaration(NamedTuple):
             return []
         optional = " as optional" if self.keys.get("required") is False else ""
         note = f"{'Would declare' if session.dry_run else 'Declared'} {self.variable}{optional} in {file.display_path}."
-        return [note, *self._advise_sharing(session)]
+        return [note] if optional else [note, *self._advise_sharing(session)]
 
     def _advise_sharing(self, session: Session) -> list[str]:
         """In a team project, the note that a new variable has a value only on this machine."""

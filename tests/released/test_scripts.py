@@ -1,0 +1,117 @@
+"""Scripts that were written for 1.4.0 print, return and store what they did then.
+
+The results were recorded with the released programs: `scripts.py`.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from harness.command_line import CommandLine
+from released.scripts import OTHER_PROGRAMS, SCRIPTS, play_script, read_recording
+
+FIRST: Final = read_recording("3ef5fb5")
+SECOND: Final = read_recording("0e615b9")
+ENTRIES: Final = "list --all --names"  # the last line of every script
+
+# The commands for which the result of 1.5.0 is kept. README.md gives the reasons.
+LATER: Final[dict[str, tuple[str, ...]]] = {
+    "names: two spellings in a project": ("get token-a", "copy token_a TOKEN_A --to-service local.shop", ENTRIES),
+    "names: another spelling of a declared variable": ("run -- printenv API_TOKEN", ENTRIES),
+    "list: JSON": ("list 'API_*' --names",),
+    "list: JSON with a team file": ("list --json",),
+    "list: JSON in CI": ("API_TOKEN=example list --json",),
+    "set: store if missing": ("delete SESSION_KEY --missing-ok --json", "delete OTHER_KEY --missing-ok --json"),
+    "get: a shared secret from a project": ("delete npm_token --missing-ok",),
+    "scan: with a command source": ("scan clean.txt", "scan --unknown clean.txt", "prove clean.txt"),
+    "scan: in CI": ("CI=true API_TOKEN=example-7Qb2aZ93 scan clean.txt",),
+    "shortcuts: in a project with JWT_SECRET": ("generate-jwt", ENTRIES),
+    "run: after a change within run": (
+        "run -- sh -c 'printf example-new | fw set API_TOKEN; fw get API_TOKEN; fw run -- printenv API_TOKEN'",
+    ),
+    "setup: a fresh clone": ("CI=true run -- printenv API_TOKEN",),
+    "team: change and read": ("delete TEAM_ONLY --missing-ok",),
+    "team: rotate and copy a team's secret": ("status --json",),
+    "mixed: a pinned service in a project": ("get API_TOKEN", ENTRIES),
+    "mixed: database names in a project": ("get db-password", ENTRIES),
+}
+
+# The scripts that every run of CI has; it samples the others.
+ALWAYS: Final = (
+    "names: with a project's service",
+    "names: plain, in a project",
+    "names: copy and rename",
+    "names: a declared variable with its service, on a new machine",
+    "list: with a team file",
+    "list: with sources",
+    "list: in CI",
+    "backup: copy a variable, replace it, delete the copy",
+    "backup: rename a variable, and store a new value",
+)
+
+
+def _drop_new_keys(value: Any, released: Any) -> Any:
+    if isinstance(value, dict) and isinstance(released, dict):
+        return {key: _drop_new_keys(value[key], released[key]) for key in released if key in value}
+    if isinstance(value, list) and isinstance(released, list) and len(value) == len(released):
+        return list(map(_drop_new_keys, value, released))
+    return value
+
+
+def _is_compatible(result: str, released: str) -> bool:
+    """Whether two results are the same, except for keys that were added to a `--json` document."""
+    if result == released or "--json" not in released:
+        return result == released
+    (status, document), (released_status, released_document) = map(_parse_document, (result, released))
+    return status == released_status and _drop_new_keys(document, released_document) == released_document
+
+
+def _parse_document(result: str) -> tuple[str, Any]:
+    status, _, output = result.partition(" => ")[2].partition(" ")
+    return status, json.loads(ast.literal_eval(output) or "null")
+
+
+def _list_expected(name: str) -> list[str]:
+    pairs = zip(FIRST[name]["results"], SECOND[name]["results"], strict=True)
+    return [second if first.partition(" => ")[0] in LATER.get(name, ()) else first for first, second in pairs]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name in ALWAYS)) for name in SCRIPTS])
+def test_script_has_its_released_results(name: str, command: CommandLine) -> None:
+    command.env["PATH"] = f"{Path(sys.executable).parent}:/usr/bin:/bin"
+    command.env.pop("CI", None)
+
+    def run(words: Sequence[str], given: bytes, directory: Path, variables: Mapping[str, str]) -> tuple[int, bytes]:
+        if words[0] in OTHER_PROGRAMS:
+            argv = [words[0], "-c", *words[1:]]
+            env = {**command.env, **variables}
+            ended = subprocess.run(argv, input=given, stdout=subprocess.PIPE, cwd=directory, env=env, timeout=60)
+            return ended.returncode, ended.stdout
+        command.directory = directory
+        done = command(*words, stdin=given, env=variables)
+        return done.status, done.out
+
+    pairs = zip(play_script(name, Path(command.env["HOME"]), run), _list_expected(name), strict=True)
+    differences = [f"{now}\n  was {then}" for now, then in pairs if not _is_compatible(now, then)]
+    assert not differences, "\n".join(differences)
+
+
+def test_every_script_is_recorded_as_it_is_written() -> None:
+    for recording in (FIRST, SECOND):
+        assert {name: recorded["lines"] for name, recorded in recording.items()} == SCRIPTS
+    assert set(ALWAYS) <= SCRIPTS.keys()
+
+
+def test_1_5_0_is_preferred_only_where_the_releases_differ() -> None:
+    for name, commands in LATER.items():
+        pairs = zip(FIRST[name]["results"], SECOND[name]["results"], strict=True)
+        assert set(commands) <= {old.partition(" => ")[0] for old, new in pairs if not _is_compatible(new, old)}, name
