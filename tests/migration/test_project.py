@@ -157,6 +157,27 @@ def test_a_program_without_a_service_finds_what_was_migrated(
         config.resolve("leads-nowhere")
 
 
+@pytest.mark.parametrize("service", [None, "local.shop"])
+def test_a_database_url_includes_the_settings_that_import_left(
+    service: str | None, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
+) -> None:
+    from factorywager.cli.main import main
+
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    Path(".env").write_text(
+        "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_PASSWORD=pw8Rc3bY04kLm\nDATABASE_NAME=shop\n"
+    )
+    assert main(["import", "--yes", "--quiet"]) == 0
+    assert HybridConfig(service=service).get_database_url() == "postgresql://me:pw8Rc3bY04kLm@db:5432/shop"
+    assert HybridConfig().resolve("db-host") == "db"
+    with pytest.raises(NotFoundError, match="5 values are missing"):
+        HybridConfig(service="com.example.other").get_database_url()
+    monkeypatch.setenv("DATABASE_HOST", "ci")
+    assert HybridConfig(service=service).get_database_url() == "postgresql://me:pw8Rc3bY04kLm@ci:5432/shop"
+
+
 def test_projects_whose_names_are_not_latin_are_apart(command: CommandLine) -> None:
     found = {}
     for name in ("日本語", "中文", "Проект 2", "Bücher"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ..errors import ArgumentTypeError, NotFoundError
@@ -115,7 +116,7 @@ class HybridConfigBase(ServiceBoundBase):
         """Build a ``postgresql://user:password@host:port/database`` URL, with each part percent-encoded.
 
         The parts are ``db-host``, ``db-port``, ``db-user``, ``db-password`` and ``db-database``, looked up with
-        `resolve`.
+        `resolve`. In an imported project, a part may also be a setting of its dotenv file, such as ``DATABASE_HOST``.
 
         Raises:
             NotFoundError: some parts are in neither the store nor the environment. The message lists them.
@@ -125,11 +126,13 @@ class HybridConfigBase(ServiceBoundBase):
         .. versionadded:: 1.4
         """
         from .database import find_url
+        from .in_project import read_setting
 
         operations = self._secrets.operations.texts
 
         def find(service: str) -> Flow[str]:
-            return reveal_value(operations, Ref(service, "db-host"), find_url(operations, service, self._services))
+            url = find_url(operations, service, self._services, partial(read_setting, self._secrets, service))
+            return reveal_value(operations, Ref(service, "db-host"), url)
 
         return (
             self._fall_back_to_project("db-password", find(self._service), find)
@@ -189,9 +192,11 @@ class HybridConfigBase(ServiceBoundBase):
         variables = standard_names.variables_for_name(self._service, name) if env is None else (env,)
         found = self._find(ref, *variables)
         if self._has_project_fallback:
-            return self._fall_back_to_project(
+            found = self._fall_back_to_project(
                 ref.name, found, lambda service: self._find(Ref(service, ref.name), *variables)
             )
+            is_database_part = name in standard_names.DATABASE_ENTRIES
+            return self._fall_back_to_setting(ref, found, variables) if is_database_part else found
         return self._fall_back_to_legacy(ref, found) if self._has_legacy_fallback else found
 
     def _find(self, ref: Ref, *variables: str, read: BulkRead | None = None) -> Flow[str]:
@@ -213,6 +218,20 @@ class HybridConfigBase(ServiceBoundBase):
                 raise
             missing = error
         return (yield from in_project.find_in_services(missing, find))
+
+    def _fall_back_to_setting(self, ref: Ref, flow: Flow[str], variables: Sequence[str]) -> Flow[str]:
+        try:
+            return (yield from flow)
+        except NotFoundError as error:
+            if (error.service, error.name) != ref:  # a reference leads nowhere
+                raise
+            missing = error
+        from . import in_project
+
+        setting = yield from in_project.read_setting(self._secrets, None, variables)
+        if setting is None:
+            raise missing
+        return self._secrets.operations.texts.text(ref, setting)
 
     def _fall_back_to_legacy(self, ref: Ref, flow: Flow[str]) -> Flow[str]:
         try:

@@ -186,9 +186,17 @@ def _find_names_in_use(operations: Operations, service: str, found: Container[st
     return names
 
 
-def find_url(operations: Operations, service: str, services: Collection[str] = ()) -> Flow[Secret]:
+def find_url(
+    operations: Operations,
+    service: str,
+    services: Collection[str] = (),
+    read_setting: Callable[[Sequence[str]], Flow[Secret | None]] | None = None,
+) -> Flow[Secret]:
     """The URL made of the five values, each from the store, else from its environment variable; see
     `find_in_store_or_env`.
+
+    Args:
+        read_setting: returns the value of a part that neither has, by its variables.
 
     Raises:
         NotFoundError: neither place has some of them; the message names each.
@@ -211,6 +219,9 @@ def find_url(operations: Operations, service: str, services: Collection[str] = (
     ):
         order = names[::-1] if in_use.get(names[0]) == names[1] else names
         flows[field] = _find_field(operations, service, order, services, bulk_read)
+        if read_setting is not None:
+            variables = [standard_names.variable_for_name(service, name) for name in order]
+            flows[field] = _fall_back_to_setting(flows[field], service, order, read_setting(variables))
     values = yield from collect_all(flows)
     password = values.pop("password")
     named = dict(zip(FIELDS, standard_names.DATABASE_ENTRIES, strict=True))
@@ -247,6 +258,21 @@ def _find_field(
         return (yield from second)
     except NotFoundError:
         raise missing from None
+
+
+def _fall_back_to_setting(
+    search: Flow[Secret], service: str, names: Sequence[str], setting: Flow[Secret | None]
+) -> Flow[Secret]:
+    try:
+        return (yield from search)
+    except NotFoundError as error:
+        if error.service != service or error.name not in names:  # a reference leads nowhere
+            raise
+        missing = error
+    value = yield from setting
+    if value is None:
+        raise missing
+    return value
 
 
 def _format_host(host: str) -> str:

@@ -11,16 +11,20 @@ import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
 
 from ..errors import FactoryWagerError, NotFoundError
 from ..flow import Flow
-from ..model import Ref, __version__
+from ..model import Ref, Secret, __version__
 from ..model.settings import Settings
 from ..operations import Operations
 from ..operations.follow import follow
 from ..project.folder_services import find_folder_service, list_declared_services
 from ..project.legacy_names import find_stored_spelling
 from .discovery import list_program_files, list_search_folders
+
+if TYPE_CHECKING:
+    from .secrets_base import SecretsBase
 
 
 def get(operations: Operations, name: str) -> Flow[str | None]:
@@ -59,6 +63,30 @@ def find_in_services(missing: NotFoundError, find: Callable[[str], Flow[str]]) -
             if error.service != service:
                 raise
     raise missing
+
+
+def read_setting(secrets: SecretsBase, service: str | None, variables: Sequence[str]) -> Flow[Secret | None]:
+    """The first of these variables that `fw import` has left in the project's dotenv file, such as ``DATABASE_HOST``.
+
+    Args:
+        service: one that the project must have; ``None`` for any.
+    """
+    services = _list_project_services()
+    if not services or service not in (None, *services):
+        return None
+    from ..project.outcome import reveal_and_wipe
+    from .project import ProjectCall
+
+    call = ProjectCall({"secrets": secrets})
+    try:
+        resolver = yield from call.open_resolver()
+    except NotFoundError:  # a folder that `migrate` gave a service has no manifest
+        return None
+    try:
+        settings = reveal_and_wipe((yield from resolver.read_settings(variables)))
+    finally:
+        call.close(resolver)
+    return next((Secret(settings[name]) for name in variables if settings.get(name)), None)
 
 
 def _list_project_services() -> Sequence[str]:
