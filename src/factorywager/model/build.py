@@ -10,8 +10,6 @@ import os
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from .paths import identify_path
-
 BUILD_FILE: Final = "build.json"
 """The file in which a wheel (inside the package) or a source archive (at its root) describes its build."""
 
@@ -42,7 +40,7 @@ def find_build(package: str, run_git: RunGit) -> Build:
             record = json.load(file)
         return Build(*(record[name] for name in Build._fields))
     except FileNotFoundError:
-        sources = os.path.dirname(identify_path(package))
+        sources = os.path.dirname(os.path.realpath(package))
         return inspect_checkout(os.path.dirname(sources), run_git) if os.path.basename(sources) == "src" else Build()
     except (OSError, ValueError, KeyError, TypeError):
         return Build()
