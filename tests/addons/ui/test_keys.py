@@ -207,3 +207,14 @@ def test_only_a_suggested_command_is_a_fix() -> None:
     assert (
         split_fix(AttentionItem(AttentionReason.DIFFERS, ref, "differs; run `fw secret copy x` to share it"))[1] is None
     )
+
+
+@pytest.mark.long
+def test_the_services_fill_their_pane_after_the_terminal_is_widened() -> None:
+    app = screen()
+
+    async def test(pilot: Pilot[Any]) -> None:
+        await pilot.resize_terminal(120, 40)
+        await until(pilot, lambda: "All services" in text_of(app))
+
+    driven(app, test, size=_SMALL)

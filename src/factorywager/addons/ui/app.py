@@ -276,6 +276,10 @@ class OverviewApp(CommandRunnerApp, App[None]):
         """The columns depend on the width."""
         self.call_after_refresh(self.show_all)
 
+    def on_row_list_width_changed(self) -> None:
+        """A list that was hidden gets its width only after the application's own resize."""
+        self.call_after_refresh(self.show_all)
+
     def on_input_changed(self, event: Input.Changed) -> None:
         """The filter has changed."""
         if event.input.id == "filter":

@@ -52,8 +52,12 @@ class RowList(ScrollView):
         def control(self) -> RowList:
             return self.rows
 
+    class WidthChanged(Message):
+        """The rows were built for another width."""
+
     def __init__(self, *, id: str) -> None:  # noqa: A002 - Textual's name for it
         super().__init__(id=id)
+        self._width = 0
         self.rows: Sequence[ListRow] = ()
         self._at: list[int] = []  # the rows that can be selected
         self._cursor = 0  # an index of these
@@ -120,6 +124,9 @@ class RowList(ScrollView):
 
     def on_resize(self) -> None:
         """Keep the cursor in view when a panel takes some of the room."""
+        if self.size.width != self._width:
+            self._width = self.size.width
+            self.post_message(self.WidthChanged())
         self.call_after_refresh(self._reveal)
 
     def on_focus(self) -> None:
