@@ -117,7 +117,7 @@ def test_the_hint_for_a_missing_value_keeps_the_profile(command: CommandLine) ->
     (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[profiles.live]\n[secrets.KEY]\n')
     (command.directory / ".env").write_text("KEY=made-up-development-key\n")  # `live` does not inherit from `default`
     (line,) = re.findall(r"`fw ([^`]*)`", command("check", "--profile", "live").err)
-    assert line == "setup --profile live KEY"
+    assert line == "setup KEY --profile live"
     assert command(*line.split(), stdin=b"made-up-live-key").status == 0
     assert (command("check", "--profile", "live").status, command("check").status) == (0, 3)
 

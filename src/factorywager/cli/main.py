@@ -155,7 +155,7 @@ def run_command_line(
         from .command_guards import reject_writing_command
 
         reject_writing_command(name)
-    with output.showing_warnings(mark_seen=not session.dry_run):
+    with output.showing_warnings(mark_seen=not session.dry_run, reword=lambda text: _adapt_warning(session, text)):
         try:
             session.check_profile()
             if name != line.typed and name.startswith("vault "):
@@ -179,6 +179,15 @@ def _adapt_error(session: Session, error: FactoryWagerError) -> None:
         from .secrets.error_wording import reword_error
 
         reword_error(session, error, Ref(error.service, error.name))
+
+
+def _adapt_warning(session: Session, text: str) -> str:
+    """Make the library's warning use the names that the user knows."""
+    if "--service" not in text:
+        return text
+    from .secrets.hints import rewrite_library_commands
+
+    return rewrite_library_commands(session, text)
 
 
 def _is_cwd_deleted() -> bool:

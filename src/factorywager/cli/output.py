@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any, Final
 
@@ -177,7 +177,9 @@ class Output:
             write_stderr(_format_labeled("warning:", YELLOW, escape_text(adapt_program_name(rewrite_as_options(text)))))
 
     @contextmanager
-    def showing_warnings(self, *, mark_seen: bool, fallback_notice: str | None = None) -> Iterator[None]:
+    def showing_warnings(
+        self, *, mark_seen: bool, fallback_notice: str | None = None, reword: Callable[[str], str] = str
+    ) -> Iterator[None]:
         """Print our own warnings as lines; leave others to Python.
 
         The notice that the vault serves appears once for each user, and never beside a document.
@@ -185,6 +187,7 @@ class Output:
         Args:
             mark_seen: whether this run may mark that notice as seen.
             fallback_notice: a different text for that notice; if it is empty, none appears.
+            reword: changes the text of each warning.
         """
         show = warnings.showwarning
 
@@ -199,7 +202,7 @@ class Output:
                 if fallback_notice is not None:
                     self.note(fallback_notice)
                     return
-            self.warning(str(message))
+            self.warning(reword(str(message)))
 
         with warnings.catch_warnings():
             for category in _OUR_WARNINGS:

@@ -5,13 +5,17 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from ..errors import CorruptError, ExpiredWarning, FactoryWagerError, NotFoundError, again, warn
 from ..model.paths import format_path, identify_path, make_relative_path
 from ..model.ref import describe_store
 from .location import get_current_directory
-from .manifest.compiled import DEFAULT_PROFILE, Manifest
+from .manifest.compiled import DEFAULT_PROFILE
 from .outcome import ValueOutcome, ValueStatus
+
+if TYPE_CHECKING:
+    from .resolver import Resolver
 
 _MISSING = (ValueStatus.MISSING_REQUIRED, ValueStatus.WOULD_GENERATE)
 _NOT_FOUND_REASONS = ("has no value", "is not set", "does not exist")  # reasons that add nothing to "not found"
@@ -21,7 +25,7 @@ _DOTENV_FILE = ".env"
 _LOCAL_FILE = ".env.local"  # which programs prefer to the other
 
 
-def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
+def require_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome], *, is_for_run: bool = True) -> None:
     """Check that all required values are there and valid.
 
     Groups are judged over the declarations that have an outcome.
@@ -37,6 +41,7 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
 
     .. versionadded:: 1.4
     """
+    manifest = resolver.manifest
     failed = [each for each in outcomes.values() if each.status is ValueStatus.FAILED]
     failed = [each for each in failed if is_for_run or not each.is_protected]
     absent_statuses = (*_MISSING, ValueStatus.WOULD_ASK, ValueStatus.WOULD_LEASE) if is_for_run else _MISSING
@@ -49,11 +54,11 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
     lines = [*_describe_failures(failed), *map(describe_problem, [*missing, *invalid]), *map(str, groups)]
     if not lines:
         return
+    from .hints import HintBuilder, format_project_command
+
     text = lines[0] if len(lines) == 1 else "\n  ".join([_summarize_counts(failed, missing, invalid, groups), *lines])
     names = [each.name for each in [*missing, *invalid] if manifest.find_writable_source(each.declaration) is not None]
-    command = " ".join(
-        [format_profile_command(manifest, "setup"), *(names if len(names) <= _MAX_NAMES_IN_HINT else ())]
-    )
+    command = format_project_command(resolver, "setup", *(names if len(names) <= _MAX_NAMES_IN_HINT else ()))
     hint = f"run `{command}` to enter {'a value' if len(names) == 1 else 'the values'}" if names else None
     files = [f"{_DOTENV_FILE}.{manifest.profiles[-1]}"]
     if DEFAULT_PROFILE in manifest.profiles:  # the values of these files are stored for that profile
@@ -68,10 +73,10 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
                 else [word for name in written for word in ("--only", name)]
             )
             is_detected = all(written.values()) and all(manifest.declarations[name].secret for name in written)
-            hint = (
-                f"run `fw import {' '.join([file, *(() if is_detected else selection)])}` to move the "
-                "values to the store"
+            command = HintBuilder(resolver.settings).format_store_command(
+                "import", file, *(() if is_detected else selection)
             )
+            hint = f"run `{command}` to move the values to the store"
             break
     else:
         if (
@@ -85,10 +90,13 @@ def require_values(manifest: Manifest, outcomes: Mapping[str, ValueOutcome], *, 
             hint = f"run `{format_file_copy_command(other, _DOTENV_FILE)}` to copy the values from the main worktree"
     cause = next((each.error for each in failed if each.error is not None), None)
     if cause is not None:
-        raise _copy_with_message(cause, text) from cause
+        error = _copy_with_message(cause, text)
+        if error.hint is not None:  # each app and profile is trusted separately
+            error.hint = error.hint.replace("`fw allow`", f"`{format_project_command(resolver, 'allow')}`")
+        raise error from cause
     if missing or groups:
-        explain = f"`{format_profile_command(manifest, 'explain')} NAME`"
-        raise NotFoundError(text, hint=hint or f"run {explain} to see where a variable is looked up")
+        explain = format_project_command(resolver, "project explain", "NAME")
+        raise NotFoundError(text, hint=hint or f"run `{explain}` to see where a variable is looked up")
     raise CorruptError(text, hint=hint)
 
 
@@ -99,13 +107,6 @@ def warn_of_expiry(name: str, token: str) -> None:
     expiry = read_jwt_expiry(token)
     if expiry is not None and expiry - time.time() < _EXPIRY_WARNING_SECONDS:
         warn(f"{name} is a JWT that expires on {time.strftime('%Y-%m-%d', time.gmtime(expiry))}", ExpiredWarning)
-
-
-def format_profile_command(manifest: Manifest, command: str) -> str:
-    """A command for a hint, with the selected profiles: ``fw setup --profile staging``."""
-    if manifest.profiles[-1] == DEFAULT_PROFILE:
-        return f"fw {command}"
-    return f"fw {command} --profile {','.join(each for each in manifest.profiles if each != DEFAULT_PROFILE)}"
 
 
 def _find_in_dotenv(file: str, names: Sequence[str]) -> dict[str, bool]:

@@ -41,7 +41,7 @@ from .manifest import conversion
 from .manifest.compiled import DEFAULT_PROFILE, Declaration
 from .outcome import ValueOutcome, ValueStatus, reject_untrusted
 from .sources.search import ChainSearch
-from .sources.source import EnvironmentSource, Source, SourceAttempt
+from .sources.source import EnvironmentSource, Source, SourceAttempt, describe_failure
 from .sources.sources import ProjectSources
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ class Resolver:
         self.differing_from_team: list[str] = []  # variables whose value in the store in use is not the team's
         self._environment = environment
         self._timeout = timeout
-        self._settings = settings
+        self.settings = settings or Settings.current()
         self.is_nested = (
             DELIVERED_VARIABLE in environment or HOOK_STATE in environment
         )  # whether `fw` may have set variables
@@ -105,7 +105,7 @@ class Resolver:
         """Which variables of the environment `fw` has set."""
         from .inheritance import InheritedEnvironment
 
-        return InheritedEnvironment(self._environment, self.project, self._settings)
+        return InheritedEnvironment(self._environment, self.project, self.settings)
 
     @property
     def environment(self) -> Mapping[str, str]:
@@ -114,7 +114,7 @@ class Resolver:
 
     def describe_choice(self, modes: Collection[str] = ()) -> str:
         """See `delivery_record.describe_choice`."""
-        return describe_choice(self.manifest, self._settings or Settings.current(), modes)
+        return describe_choice(self.manifest, self.settings, modes)
 
     @cached_property
     def dotenv(self) -> DotenvSources:
@@ -160,7 +160,7 @@ class Resolver:
     def _derive(
         self, kind: type[Resolver], project: Project, operations: Operations, allowed: Callable[[], bool]
     ) -> Resolver:
-        environment, timeout, settings = self._environment, self._timeout, self._settings
+        environment, timeout, settings = self._environment, self._timeout, self.settings
         other = kind(project, operations, environment=environment, timeout=timeout, allowed=allowed, settings=settings)
         other._sources.team_stores = self._sources.team_stores
         return other
@@ -366,7 +366,7 @@ class Resolver:
         if self.manifest.groups or any(each.value is None for each in outcomes.values()):
             from .requirement import require_values
 
-            require_values(self.manifest, outcomes, is_for_run=is_for_run)
+            require_values(self, outcomes, is_for_run=is_for_run)
 
     def find_due_dates(self, outcomes: Mapping[str, ValueOutcome]) -> Flow[dict[str, DueDate]]:
         """The due dates of values whose declaration has a policy and whose store keeps dates."""
@@ -499,7 +499,7 @@ class Resolver:
     ) -> ValueOutcome:
         """The outcome of a search."""
         if failure is not None:
-            problem = failure.message if failure.is_protected else f"{place}: {failure}"
+            problem = failure.message if failure.is_protected else describe_failure(place or "", failure)
             return ValueOutcome(declaration, ValueStatus.FAILED, None, place, tried, problem, failure)
         if value is not None:
             return self._validate(declaration, value, place, tried)

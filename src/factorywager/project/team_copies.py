@@ -2,26 +2,27 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..errors import FactoryWagerError
 from ..flow import Flow
-from ..model import Ref, Secret, __version__
+from ..model import Ref, Secret
 from ..model.partial_values import PartialValues
-from ..model.ref import format_ref_arguments, variable_to_entry_name
+from ..model.ref import variable_to_entry_name
 from ..model.reference import format_reference
 from ..model.settings import Settings
-from ..model.shell import quote_argument
 from ..operations import Operations
 from ..stores.team.file import STORE, TEAM_FILE_NAME
 from . import known_copies, team_overrides
 from .known_copies import CopyDates
-from .manifest.compiled import Declaration, Manifest
+from .manifest.compiled import DEFAULT_PROFILE, Declaration, Manifest
+
+if TYPE_CHECKING:
+    from .hints import HintBuilder
 
 _REASON: Final = "compared with the team file"
 
@@ -194,27 +195,31 @@ class TeamCopies:
         Args:
             force: whether the entry that is replaced may have a change of its own.
         """
-        store = self._format_store_option()
+        hints = self._hints
         first = (
-            f"`fw protect --undo {store}{format_ref_arguments(pair.own)}`, then " if to_team and is_protected else ""
+            f"`{hints.format_entry_command('protect', pair.own, '--undo')}`, then " if to_team and is_protected else ""
         )
-        if self._is_transferable(pair) and (to_team or not is_protected):
-            profiles = ",".join(each for each in self._manifest.profiles if each != "default")
-            profile = f"--profile {quote_argument(profiles)} " if profiles else ""
-            options = f"{profile}{store}{'--force' if force else ''}"
-            return first + f"`fw team {'push' if to_team else 'pull'} {pair.name} {options}".rstrip() + "`"
-        if to_team:
-            source, target, stores = pair.own, pair.team, f"{store}--to-store {STORE}"
-        else:
-            own = quote_argument(self._own_store or self.own.name)
-            source, target, stores = pair.team, pair.own, f"--store {STORE} --to-store {own}"
-        renamed = "" if source == target else f" {quote_argument(format_reference(target))}"
-        return f"{first}`fw secret copy {stores} --yes {format_ref_arguments(source)}{renamed}`"
+        options = ("--force",) if force else ()
+        transfer = self._format_transfer_command(pair, *options, to_team=to_team)
+        if transfer is not None and (to_team or not is_protected):
+            return f"{first}`{transfer}`"
+        source, target = (pair.own, pair.team) if to_team else (pair.team, pair.own)
+        renamed = () if source == target else (format_reference(target),)
+        target_store = STORE if to_team else self._own_store or self.own.name
+        arguments = (*renamed, "--to-store", target_store, "--yes")
+        copy = hints.format_entry_command("secret copy", source, *arguments, store=None if to_team else STORE)
+        return f"{first}`{copy}`"
 
-    def format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
-        """The command that deletes one of the entries."""
-        store = f"--store {STORE} " if in_team else self._format_store_option()
-        return f"`fw delete {store}{format_ref_arguments(pair.team if in_team else pair.own)}`"
+    def format_delete_command(self, pair: EntryPair, *, in_team: bool, is_copy: bool) -> str:
+        """The command that deletes one of the entries, after the other one was deleted.
+
+        Args:
+            is_copy: whether it is known to have the value that the other one had; `--prune` deletes no other.
+        """
+        if is_copy and (transfer := self._format_transfer_command(pair, "--prune", to_team=in_team)) is not None:
+            return f"`{transfer}`"
+        ref, store = (pair.team, STORE) if in_team else (pair.own, None)
+        return f"`{self._hints.format_entry_command('delete', ref, store=store)}`"
 
     @cached_property
     def _pairs(self) -> dict[tuple[bool, Ref], EntryPair]:
@@ -226,20 +231,20 @@ class TeamCopies:
     def _unshared(self) -> set[str]:
         return {each.entry for each in self._manifest.declarations.values() if not self._locate(each, STORE)[0]}
 
-    def _is_transferable(self, pair: EntryPair) -> bool:
-        """Whether `fw team push NAME` and `fw team pull NAME`, in the current directory, mean exactly this pair."""
-        from .project import load_project
+    @cached_property
+    def _hints(self) -> HintBuilder:
+        from .hints import HintBuilder
 
-        manifest = self._manifest
-        if pair.name in manifest.declarations and pair.has_matching_names and pair.own.service == manifest.services[0]:
-            with suppress(FactoryWagerError):  # in a monorepo, the manifest may be that of another directory
-                here = load_project(None, manifest.profiles, os.environ, __version__).manifest
-                return here.services[0] == pair.own.service
-        return False
+        profiles = ",".join(each for each in self._manifest.profiles if each != DEFAULT_PROFILE)
+        return HintBuilder(Settings.current(store=self._own_store or "auto", profile=profiles or DEFAULT_PROFILE))
 
-    def _format_store_option(self) -> str:
-        is_usual = self._own_store == Settings.current().named_store
-        return "" if is_usual else f"--store {quote_argument(self._own_store or self.own.name)} "
+    def _format_transfer_command(self, pair: EntryPair, *options: str, to_team: bool) -> str | None:
+        """`fw team push NAME` or `fw team pull NAME`; ``None`` if no name means exactly this pair."""
+        found = self._hints.find_name(pair.own) if pair.has_matching_names else None
+        if found is None or found.project is None:
+            return None
+        command = "team push" if to_team else "team pull"
+        return self._hints.format_command(command, found.name, *options, project=found.project)
 
     def _locate(self, declaration: Declaration, kind: str) -> tuple[Sequence[str], Sequence[str]]:
         """The services of the first source of a kind, and the spellings of the entry's name there."""

@@ -281,7 +281,7 @@ def test_a_protected_secret_is_skipped(alice: Member) -> None:
         protection.create_key(store)
     alice("protect API_TOKEN")
     assert alice.transfer("push") == {"API_TOKEN": "protected", "DB_PASSWORD": "add"}
-    assert "fw protect --undo" in alice("team push API_TOKEN", status=NEEDS_ATTENTION).err
+    assert "fw protect API_TOKEN --undo" in alice("team push API_TOKEN", status=NEEDS_ATTENTION).err
     alice("set API_TOKEN --store team", "shared")
     assert alice.transfer("pull API_TOKEN --force", NEEDS_ATTENTION) == {"API_TOKEN": "protected"}
 

@@ -145,7 +145,7 @@ def test_a_leaked_value_is_replaced_everywhere(
     command = request.getfixturevalue(project)
     _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
     assert _read_values(command) == (NEW, NEW)
-    assert re.search(rb"fw secret revoke (API_TOKEN|api-token --store team)`", _succeed(command, "status").out)
+    assert re.search(rb"fw secret revoke API_TOKEN( --store team)?`", _succeed(command, "status").out)
     if not store:
         _succeed(command, "revoke", "API_TOKEN", "--done")
         assert b"fw secret revoke" not in _succeed(command, "status").out

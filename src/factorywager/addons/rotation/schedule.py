@@ -11,6 +11,7 @@ from ...flow import Flow
 from ...formats.document import join_key_path
 from ...model import Ref
 from ...model.reference import format_reference
+from ...project.hints import format_project_command
 from ...project.manifest.policy import DueDate, has_policy, is_within_window, parse_seconds
 from ...project.outcome import ValueStatus, wipe_outcomes
 from .drivers import DRIVERS
@@ -48,7 +49,7 @@ class ScheduledRotation(NamedTuple):
     person: str | None
     window: str | None
 
-    def require_task(self) -> RotationTask | None:
+    def require_task(self, resolver: Resolver) -> RotationTask | None:
         """The task, for a person who asks for it now.
 
         Raises:
@@ -56,11 +57,11 @@ class ScheduledRotation(NamedTuple):
             NotFoundError: the selected profile has no value of its own.
         """
         if self.person == _INHERITED:
+            command = format_project_command(resolver, "set", self.variable)
             raise NotFoundError(
                 f"{self.variable} was not rotated: {_INHERITED}",
-                hint=f"select the profile that owns {format_reference(self.ref, None)}, or run `fw set "
-                f"{self.variable}` to "
-                "give this profile its own value",
+                hint=f"select the profile that owns {format_reference(self.ref, None)}, or run `{command}` to give "
+                "this profile its own value",
             )
         if self.person == _NOT_ALLOWED:
             raise AccessDeniedError(

@@ -92,7 +92,7 @@ def suggest_fix(selection: ActionContext) -> str | None:
     reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
     for item in reasons:
         if (command := split_fix(item)[1]) is not None:
-            return command if " --store " in command else selection.format_command(command)
+            return command
     if not reasons or reasons[0].why is AttentionReason.DIFFERS:  # the user has to choose a side
         return None
     return selection.format_entry_command("delete" if reasons[0].why is AttentionReason.UNUSED else "rotate")

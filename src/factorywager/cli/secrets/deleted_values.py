@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING, Final
 from ...errors import ConflictError
 from ...model.paths import format_path
 from ...model.ref import variable_to_entry_name
+from ...model.settings import Settings
 from ...project.inventory import take_inventory
 from ..project import current
 from ..project.declaration_removal import plan_removal
 from . import naming
+from .hints import get_hint_builder
 from .remaining_values import (
     advise_removal,
     has_any_value,
@@ -95,8 +97,20 @@ def _warn_of_remaining_value(session: Session, project: Project, name: str, plac
         session.output.warning(f"could not check whether {name} has a value elsewhere: {place.error.message}")
     elif (place.operations and place.operations.name, place.ref) not in session.get_cached(make_reported_entries):
         where, advice = advise_removal(session, place)
+        if (command := _format_prune_command(session, place)) is not None:
+            advice = f"run {command} to delete it"
         inherited = ", which this profile inherits" if _is_inherited(project, place) else ""
         session.output.warning(f"{name} still has a value at {where}{inherited}; {advice}")
+
+
+def _format_prune_command(session: Session, place: ValueLocation) -> str | None:
+    """The command that passes a deletion on to the team file, if the place is the team's copy of the deleted entry."""
+    if session.command == "purge" or place.ref is None or place.operations is None or place.operations.name != "team":
+        return None
+    from .team_changes import get_team_copy_updater
+
+    other = get_team_copy_updater(session)
+    return None if other is None or other.in_team else other.format_delete_command(place.ref)
 
 
 def _is_inherited(project: Project, place: ValueLocation) -> bool:
@@ -107,7 +121,9 @@ def _handle_required(session: Session, name: str, ref: Ref) -> None:
     is_here = naming.find_declared_variable(session, ref) == name
     if is_here and _offer_undeclaring(session, name):
         return
-    advice = f"run `fw delete {name}{session.profile_option} --undeclare`" if is_here else "remove its declaration"
+    store = Settings.current().store if session.store == "team" else None  # the user's own copy must go too
+    command = get_hint_builder(session).format_command("delete", name, "--undeclare", store=store)
+    advice = f"run `{command}`" if is_here else "remove its declaration"
     session.output.warning(f"the manifest still requires {name}; if you no longer need it, {advice}")
 
 

@@ -11,17 +11,16 @@ from ...errors import FactoryWagerError, NotFoundError
 from ...middleware import NOT_FOUND
 from ...model import Ref
 from ...model.plurals import format_count
-from ...model.ref import format_list_hint, format_ref_arguments, variable_to_entry_name
+from ...model.ref import format_list_hint, variable_to_entry_name
 from ...model.reference import format_reference
 from ...model.shell import quote_argument
 from ...model.suggestions import suggest_name
+from ..registry import get_display_name
+from .hints import format_entry_command, rewrite_library_commands
 from .labels import label_secret
 from .naming import (
-    find_declared_variable,
     find_manifest,
     find_variable,
-    format_command,
-    format_command_argument,
     select_writable_service,
 )
 from .not_found_hints import improve_not_found_hint, list_refs_for_hints
@@ -46,21 +45,15 @@ def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:
             improve_not_found_hint(session, error)
         if hasattr(session.options, "name"):  # other commands may not have loaded the manifest
             _replace_message(error, f"{label_secret(session, ref)}: {error.message}")
-            _shorten_hint(session, error, ref)
-
-
-def _shorten_hint(session: Session, error: FactoryWagerError, ref: Ref) -> None:
-    """Name the secret by its variable in the command that the hint suggests."""
-    if error.hint is not None and (variable := find_declared_variable(session, ref)) is not None:
-        for end in "` ":
-            error.hint = error.hint.replace(format_ref_arguments(ref) + end, variable + session.profile_option + end)
+        if error.hint is not None:
+            error.hint = rewrite_library_commands(session, error.hint, error.store)
 
 
 def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
     rest = error.message.removeprefix(NOT_FOUND)
     stored = list_refs_for_hints(session) if error.store == session.store else None
     if stored is not None and ref in stored and rest.startswith(_VERSION_CLAUSE_PREFIX):
-        error.hint = f"run `fw secret history {format_command_argument(session, ref)}` to see its versions"
+        error.hint = f"run `{format_entry_command(session, 'secret history', ref)}` to see its versions"
         _replace_message(error, f"{label_secret(session, ref)} {rest.removeprefix(_VERSION_CLAUSE_PREFIX)}")
         return
     if stored is not None and rest.startswith(_VERSION_CLAUSE_PREFIX):
@@ -112,7 +105,8 @@ def _advise_source(session: Session, ref: Ref) -> str | None:
     if store == "team" and session.command in ("history", "diff", "restore"):
         return "its value is in the team file, whose versions are in git; run `git log -- factorywager.team`"
     if session.command in ("delete", "purge", "history"):
-        return f"its value is in the {store} store; run `{format_command(session, session.command, store, place.ref)}`"
+        command = format_entry_command(session, get_display_name(session.command), place.ref, store=store)
+        return f"its value is in the {store} store; run `{command}`"
     return f"its value is in the {store} store; add `--store {store}`"
 
 

@@ -15,10 +15,9 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
 from ...model import Ref
-from ...model.ref import format_ref_arguments, looks_like_variable, variable_to_entry_name
+from ...model.ref import looks_like_variable, variable_to_entry_name
 from ...project.location import get_current_directory, may_have_project
 from ..project import current
-from ..registry import get_display_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -395,26 +394,6 @@ def find_variable(session: Session, ref: Ref) -> str | None:
     return next(iter(variables), None)
 
 
-def format_command_argument(session: Session, ref: Ref) -> str:
-    """Format an entry as a command-line argument for this directory: its name alone, if that is enough."""
-    from ...model.reference import format_entry_arguments
-    from ...model.shell import quote_argument
-
-    is_plain = ref.service == session.service and session.options.service is None and not ref.name.startswith("-")
-    name = (
-        quote_argument(find_declared_variable(session, ref) or ref.name) if is_plain else format_entry_arguments(*ref)
-    )
-    return f"{name}{session.profile_option if is_plain else ''}{session.store_option}"
-
-
-def format_command(session: Session, command: str, store: str, ref: Ref) -> str:
-    """The command line that works on exactly this entry, in any directory."""
-    from ...model.shell import quote_argument
-
-    option = session.store_option if store == session.store else f" --store {quote_argument(store)}"
-    return f"fw {get_display_name(command)}{option} {format_ref_arguments(ref)}"
-
-
 def find_declared_variable(session: Session, ref: Ref) -> str | None:
     """The declared variable that leads to exactly this entry here."""
     is_here = find_manifest(session) is not None and ref.service == session.service
@@ -449,9 +428,12 @@ def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
         return
     for duplicate in (Ref(ref.service, name) for name in others if not ignores_case(session.store, ref.service)):
         if _exists_quietly(session, duplicate) and not _are_distinct(session, ref, duplicate):
+            from .hints import get_hint_builder
+
+            command = get_hint_builder(session).format_exact_command("delete", duplicate)
             session.output.warning(
                 f"{ref.service} also has {duplicate.name}, a separate secret that keeps its value; if you need only "
-                f"{ref.name}, run `{format_command(session, 'delete', session.store, duplicate)}`"
+                f"{ref.name}, run `{command}`"
             )
 
 
@@ -461,6 +443,8 @@ def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
     Returns:
         For each, the entry that counts, the other one, and the command that deletes the other one.
     """
+    from .hints import get_hint_builder
+
     duplicates = []
     for service in dict.fromkeys(
         filter(None, (*session.get_cached(_map_services), session.get_cached(_find_folder_service)))
@@ -471,7 +455,7 @@ def list_duplicate_spellings(session: Session) -> list[tuple[Ref, Ref, str]]:
         for ref in refs:
             used = first.setdefault(variable_to_entry_name(ref.name), ref)
             if used != ref and not _are_distinct(session, used, ref):
-                duplicates.append((used, ref, format_command(session, "delete", session.store, ref)))
+                duplicates.append((used, ref, get_hint_builder(session).format_exact_command("delete", ref)))
     return duplicates
 
 

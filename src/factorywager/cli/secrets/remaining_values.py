@@ -91,6 +91,8 @@ def advise_removal(session: Session, place: ValueLocation) -> tuple[str, str]:
 
 
 def _advise_deleting(session: Session, store: str, ref: Ref) -> str:
+    from .hints import format_entry_command
+
     session.get_cached(make_reported_entries).add((store, ref))
-    command = "purge" if session.command == "purge" else "delete"
-    return f"run `{naming.format_command(session, command, store, ref)}` to delete it"
+    command = "secret purge" if session.command == "purge" else "delete"
+    return f"run `{format_entry_command(session, command, ref, store=store)}` to delete it"

@@ -61,6 +61,23 @@ class TeamCopyUpdater:
         """The other store, for messages."""
         return self._describe(self.operations)
 
+    def find_copy(self, ref: Ref) -> Ref | None:
+        """The entry of the other store that belongs to one of the command's store, whether or not it exists."""
+        pair = self._copies.find_pair(ref, in_team=self.in_team)
+        return None if pair is None else self._split(pair)[1]
+
+    def format_delete_command(self, ref: Ref) -> str | None:
+        """The command that deletes an entry of the other store, if the command's store no longer has its copy."""
+        pair = self._copies.find_pair(ref, in_team=not self.in_team)
+        if pair is None or self._session.run(self._command_store.exists(self._split(pair)[0])):
+            return None
+        return self._format_delete_command(pair, in_team=not self.in_team)
+
+    def _format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
+        changed = self._session.run(self._copies.find_changes([pair]))[pair]
+        is_copy = changed in ("neither", "own" if in_team else "team")
+        return self._copies.format_delete_command(pair, in_team=in_team, is_copy=is_copy)
+
     def warn_if_stale(self, ref: Ref, *, deleted: bool = False) -> None:
         """Warn if the other store keeps a value that this entry no longer has."""
         if (pair := self._copies.find_pair(ref, in_team=self.in_team)) is not None:
@@ -139,7 +156,7 @@ class TeamCopyUpdater:
         has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
         commit = "" if in_team else " and commit the file"
         if deleted:
-            command = copies.format_delete_command(pair, in_team=not in_team)
+            command = self._format_delete_command(pair, in_team=not in_team)
             is_undo = self._session.command in ("import", "migrate")  # then the dotenv file has the value again
             use = "" if is_undo else ", so `fw run` will still use it"
             return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
@@ -221,7 +238,10 @@ def _open_team_copy_updater(session: Session) -> TeamCopyUpdater | None:
 
 
 def choose_session(session: Session, name: str) -> Session:
-    """Switch to the team file if only it has the variable and no store was specified; else return ``session``."""
+    """Switch to the team file if only it has the variable and no store was specified; else return ``session``.
+
+    A value that the selected profile only inherits does not count beside one of its own.
+    """
     declaration = find_named_declaration(session, name)
     if declaration is None or session.options.store is not None or get_team_copy_updater(session) is None:
         return session
@@ -229,10 +249,18 @@ def choose_session(session: Session, name: str) -> Session:
 
     resolver = current.resolver(session)
     places = session.run(take_inventory(resolver, [declaration.variable], everywhere=False)).places
-    kinds = {resolver.manifest.sources[each.source.name]["kind"] for each in places if each.source is not None}
+    manifest = resolver.manifest
+    stored = [each for each in places if each.kind == "store"]
+    own = [each for each in stored if each.ref is None or manifest.select_service(each.ref.service) == each.ref.service]
+    kinds = {manifest.sources[each.source.name]["kind"] for each in own or stored if each.source is not None}
     if STORE not in kinds or "store" in kinds:
         return session
     session.output.note(f"{declaration.variable} is stored in {TEAM_FILE_NAME}. Commit that file after it changes.")
+    return get_team_session(session)
+
+
+def get_team_session(session: Session) -> Session:
+    """The same command with ``--store team``; it is closed with ``session``."""
     return session.get_cached(_open_team_session)
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
 from ...model.paths import format_path
+from ...project.hints import HintBuilder, format_project_command
 from ...project.inventory import take_inventory
 from ...project.manifest.conversion import accepts_any_text, is_delivered_as_stored
 from ...project.outcome import ValueStatus, wipe_outcomes
@@ -137,7 +138,8 @@ def _find_problem(
             return hiding.warning
     used = next((place for place in places if place.is_used), None)
     if used is None:
-        return f"`fw run` does not read {ref} here; run `fw project explain {name}` to see where it looks"
+        explain = format_project_command(resolver, "project explain", name)
+        return f"`fw run` does not read {ref} here; run `{explain}` to see where it looks"
     if used.error is None and not is_place_of(session, used, ref):
         where, advice = advise_removal(session, used)
         return f"`fw run` still takes {name} from {where}; {advice}"
@@ -147,20 +149,21 @@ def _find_problem(
     layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
     if layout is None or not layout.loaders or len(resolver.manifest.profiles) > 1:
         return None
-    return _find_development_file(layout, name) or _find_unexpanded_use(layout, name)
+    return _find_development_file(resolver, layout, name) or _find_unexpanded_use(resolver, layout, name)
 
 
-def _find_development_file(layout: DotenvLayout, name: str) -> str | None:
+def _find_development_file(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
     """Warn of ``.env.development``, which development servers load over ``.env`` without any profile."""
     for file in layout.find_rivals(name, layout.find_primary_file(name)):
         if file.mode == _DEVELOPMENT and os.path.dirname(file.path) == layout.table.directory:
             is_stored = file.lines[name].refers_to_store
-            fix = f"run `fw set {name} --profile {_DEVELOPMENT}`" if is_stored else "change or remove that line"
+            command = HintBuilder(resolver.settings.under(profile=_DEVELOPMENT)).format_command("set", name)
+            fix = f"run `{command}`" if is_stored else "change or remove that line"
             return f"commands that load {format_path(file.path)} still take {name} from there; {fix}"
     return None
 
 
-def _find_unexpanded_use(layout: DotenvLayout, name: str) -> str | None:
+def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) -> str | None:
     """Warn of a line that is built from the variable, if the loader finds its parts only in the file."""
     if not any(loader.name == "godotenv" for loader in layout.loaders):
         return None
@@ -170,7 +173,8 @@ def _find_unexpanded_use(layout: DotenvLayout, name: str) -> str | None:
     built = next((line.name for line in lines if name in list_used_variables(line.text)), None)
     if built is None:
         return None
-    return f"godotenv builds {built} without the stored {name}; run `fw set {built}` with its full value"
+    command = format_project_command(resolver, "set", built)
+    return f"godotenv builds {built} without the stored {name}; run `{command}` with its full value"
 
 
 def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:

@@ -12,6 +12,7 @@ from ...errors import ConflictError, CorruptError, ExpiredWarning, warn
 from ...flow import Flow
 from ...model import Ref, Secret
 from ...model.partial_values import PartialValues
+from ...model.ref import format_ref_arguments
 from ...stores.store import Store, Terms
 from . import list_entries
 
@@ -54,4 +55,6 @@ def warn_if_expired(ref: Ref, expires: datetime) -> None:
 
     if expires <= datetime.now(UTC):
         when = expires.isoformat(" ", "minutes").partition("+")[0]
-        warn(f"{ref} expired on {when} UTC; store a new value with `fw set`", ExpiredWarning)
+        warn(
+            f"{ref} expired on {when} UTC; store a new value with `fw set {format_ref_arguments(ref)}`", ExpiredWarning
+        )

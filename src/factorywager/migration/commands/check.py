@@ -29,7 +29,8 @@ from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
 from ...model.paths import format_path
 from ...model.plurals import format_count
 from ...model.ref import escape_text
-from ...project.requirement import describe_problem, describe_search, format_profile_command
+from ...project.hints import format_project_command
+from ...project.requirement import describe_problem, describe_search
 from .annotations import Annotation, annotate_manifest_problems, is_github_actions
 
 if TYPE_CHECKING:
@@ -144,9 +145,8 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
                     return count, delivery_error
         except FactoryWagerError as error:
             folder = format_path(member.project.directory)
-            setup, check = (format_profile_command(member.manifest, each) for each in ("setup", "check"))
             error.message = f"{folder}: {error.message}"
-            error.hint = f"run `{setup}` to enter the values, or run `{check}` in {folder} for details"
+            error.hint = error.hint or f"run `{format_project_command(member, 'check')}` for details"
             return count, error
         finally:
             wipe_outcomes(outcomes)

@@ -22,16 +22,17 @@ from ...cli.options import DryRunOptions, ReadingOptions, flag, remaining
 from ...cli.project import current
 from ...cli.results import Result
 from ...cli.secrets.declaration_rules import find_value_problem
-from ...cli.secrets.naming import format_command, format_command_argument
+from ...cli.secrets.hints import format_entry_command
 from ...cli.session import Session
 from ...cli.terminal.secret_input import read_secret
 from ...errors import CanceledError, CorruptError, FactoryWagerError, InteractionNotAllowedError
 from ...model.paths import format_path
 from ...model.settings import FORWARDED_STORE
 from ...operations import checked
+from ...project.hints import format_project_command
 from ...project.kinds.registry import describe_type
 from ...project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from ...project.requirement import describe_place, format_profile_command
+from ...project.requirement import describe_place
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -74,10 +75,7 @@ def run(session: Session, options: Options) -> Result[SetUp]:
     }
     note: str | tuple[()] = ()
     if skipped and failure is None and not (options.dry_run or options.optional or options.names):
-        note = (
-            f"Skipped {', '.join(skipped)}. "
-            f"Run `{format_profile_command(resolver.manifest, 'setup')}` to enter values later."
-        )
+        note = f"Skipped {', '.join(skipped)}. Run `{format_project_command(resolver, 'setup')}` to enter values later."
     elif not (skipped or stored or example_only) and failure is None:
         is_edited = any(setup.has_edited_files for setup in setups)
         note = "No required values are missing." if is_edited else "Nothing to set up: no required values are missing."
@@ -208,11 +206,7 @@ class _Setup:
             if destination is not None:
                 ref = self._session.run(destination.choose_replacement_ref(outcome.declaration))
                 store = destination.operations.name
-                words = (
-                    f"fw set {format_command_argument(self._session, ref)}"
-                    if store == self._session.store
-                    else format_command(self._session, "set", store, ref)
-                )
+                words = format_entry_command(self._session, "set", ref, store=store)
                 self._session.output.note(f"{outcome.name} is already set. To replace it, run `{words}`.")
 
     def set_up_variable(self, outcome: ValueOutcome, number: str) -> None:
@@ -293,8 +287,8 @@ class _Setup:
                 self._session.output.note("  Skipped.")
                 return None
             except InteractionNotAllowedError as error:
-                setup = format_profile_command(self._resolver.manifest, "setup")
-                error.hint = f"{error.hint}, or pipe one value at a time into `{setup} {declaration.variable}`"
+                setup = format_project_command(self._resolver, "setup", declaration.variable)
+                error.hint = f"{error.hint}, or pipe one value at a time into `{setup}`"
                 raise
             problem = find_value_problem(declaration, value)
             if problem is None:
@@ -321,8 +315,9 @@ class _Setup:
         try:
             self._resolver.require(outcomes, is_for_run=False)
         except FactoryWagerError as error:
-            setup, explain = (format_profile_command(self._resolver.manifest, each) for each in ("setup", "explain"))
-            error.hint = f"run `{setup}` to try again, or `{explain} NAME` to see where a variable is looked up"
+            setup = format_project_command(self._resolver, "setup")
+            explain = format_project_command(self._resolver, "project explain", "NAME")
+            error.hint = f"run `{setup}` to try again, or `{explain}` to see where a variable is looked up"
             return error
         return None
 

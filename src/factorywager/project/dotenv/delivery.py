@@ -247,7 +247,10 @@ class DotenvDelivery:
             self._blank.append(name)
             self._from_files.add(name)
         elif dotenv.find_disabling_file(name) is None and self._resolver.manifest.requires(outcome.declaration):
-            self._mention(f"{name} has no value, and {reason}; run `fw setup {name}` if your app needs it")
+            from ..hints import format_project_command
+
+            setup = format_project_command(self._resolver, "setup", name)
+            self._mention(f"{name} has no value, and {reason}; run `{setup}` if your app needs it")
         return outcome._replace(status=ValueStatus.MISSING_OPTIONAL)
 
     def _relink(self, resolver: Resolver, values: Mapping[str, str]) -> Flow[None]:
@@ -430,10 +433,13 @@ class DotenvDelivery:
             )
         text = encode_value(loaders, value or "", preload=bool(need_preload))
         if text is None:
+            from ..hints import format_project_command
+
+            command = format_project_command(self._resolver, "set", name)
             raise ConflictError(
                 f"the value of {name} contains characters that your dotenv loader would alter when it reads "
                 f"{_format_path(file)}",
-                hint=f"run `fw set {name}` to store a value without $, quotes or backslashes",
+                hint=f"run `{command}` to store a value without $, quotes or backslashes",
             )
         self._need_preload.update(need_preload)
         self.variables[line.text] = text

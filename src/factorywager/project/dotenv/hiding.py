@@ -111,7 +111,7 @@ def _describe_override(resolver: Resolver, layout: DotenvLayout, file: DotenvFil
     is_primary = file is layout.find_primary_file(variable)
     has_sample = is_primary and is_sample(layout, line) and not list_used_variables(line.text)
     is_editable = is_primary and is_within(file.real_path, layout.search_root)
-    setup = _advise_command(resolver, layout, f"setup {variable}")
+    setup = _advise_command(resolver, layout, "setup", variable)
     if has_sample and is_editable:
         fix = setup
     elif is_editable and any(loader.ignores_environment for loader in layout.loaders):
@@ -148,7 +148,7 @@ def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: 
     if any(line.refers_to_store for line in lines):  # the loader came after the comment
         fix = _advise_command(resolver, layout, "import")
     else:
-        fix = _advise_command(resolver, layout, f"setup {variable}" if layout.is_set_up else "setup")
+        fix = _advise_command(resolver, layout, "setup", *([variable] if layout.is_set_up else []))
     file = layout.find_primary_file(variable) or files[0]
     warning = (
         f"{format_path(file.path)} has no reference to {variable}, so {readers[0]} does not get the stored value; "
@@ -157,11 +157,11 @@ def _find_missing_reference(resolver: Resolver, layout: DotenvLayout, variable: 
     return HidingLine(variable, "unlinked", file, warning)
 
 
-def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str) -> str:
+def _advise_command(resolver: Resolver, layout: DotenvLayout, command: str, *names: str) -> str:
     """``run `fw COMMAND` ``, with the profile and the folder that it needs."""
-    from ..requirement import format_profile_command
+    from ..hints import HintBuilder
 
-    advice = f"run `{format_profile_command(resolver.manifest, command)}`"
-    if is_within(get_current_directory(), layout.table.directory):
-        return advice
-    return f"{advice} in {format_path(layout.table.directory)}"
+    project = resolver.project
+    if not is_within(get_current_directory(), layout.table.directory):
+        project = project._replace(directory=layout.table.directory)
+    return f"run `{HintBuilder(resolver.settings).format_command(command, *names, project=project)}`"

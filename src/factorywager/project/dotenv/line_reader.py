@@ -128,11 +128,11 @@ class LineReader:
         try:
             resolver.require(outcomes)
         except NotFoundError:
-            missing = ", ".join(name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED)
-            folder = format_path(resolver.manifest.dotenvs[-1].directory)
-            profile = resolver.manifest.profiles[-1]
-            command = "fw setup" if profile == "default" else f"fw setup --profile {profile}"
-            self._request.warn(f"no value for {missing}; run `{command}`{'' if folder == '.' else f' in {folder}'}")
+            from ..hints import format_project_command
+
+            missing = [name for name, each in outcomes.items() if each.status is ValueStatus.MISSING_REQUIRED]
+            setup = format_project_command(resolver, "setup", *(missing if len(missing) == 1 else ()))
+            self._request.warn(f"no value for {', '.join(missing)}; run `{setup}`")
         finally:
             values = reveal_and_wipe(outcomes)
         return {name: value for name, value in values.items() if name not in in_files}

@@ -46,6 +46,14 @@ class SourceAttempt(NamedTuple):
         return f"{self.source} {self.why}"
 
 
+def describe_failure(place: str, error: FactoryWagerError) -> str:
+    """A place and the reason why it could not be read. An entry that both name is mentioned once."""
+    entry = f"{error.store}: {error.service}/{error.name}"
+    if error.name is None or f"({error.store}: " not in place:
+        return f"{place}: {error}"
+    return f"{place.partition(' (')[0]} ({entry}){str(error).removeprefix(entry)}"
+
+
 class Source(Protocol):
     """A source of values.
 

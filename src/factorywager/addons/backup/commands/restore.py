@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any, Final
 from ....cli.history.versions import restore_version
 from ....cli.options import DryRunOptions, argument, option, optional, parse_version_number
 from ....cli.results import Result, Table
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import format_command_argument
 from ....cli.session import Session
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
@@ -43,7 +43,7 @@ _DETAILS: Final = {
     RestoreOutcome.REPLACED: ("the backup's value is newer; the replaced value is in the history",) * 2,
     RestoreOutcome.NEWER: ("kept the current value; the backup's value is in the history", "kept the current value"),
     RestoreOutcome.CONFLICT: (
-        "kept the current value; run `fw secret history {}` to find the backup's value",
+        "kept the current value; run `{}` to find the backup's value",
         "kept the current value",
     ),
 }
@@ -151,7 +151,7 @@ def _choose_backup(session: Session, folder: str) -> str:
 def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str]:
     notes = [
         f"{label_secret(session, ref)} is protected in the backup; run "
-        f"`fw protect {format_command_argument(session, ref)}` to delete its readable copies here."
+        f"`{format_entry_command(session, 'protect', ref)}` to delete its readable copies here."
         for ref in restorer.newly_protected
     ]
     if restorer.skipped_runs:
@@ -175,7 +175,11 @@ def _build_rows(session: Session, restorer: BackupRestorer) -> list[tuple[str, s
         refs = sorted(ref for ref, each in restorer.outcomes.items() if each is outcome)
         detail = _DETAILS[outcome][not restorer.keeps_history]
         rows += [
-            (outcome.value, label_secret(session, ref), detail.format(format_command_argument(session, ref)))
+            (
+                outcome.value,
+                label_secret(session, ref),
+                detail.format(format_entry_command(session, "secret history", ref)),
+            )
             for ref in refs[:_MAX_ROWS]
         ]
         if len(refs) > _MAX_ROWS:

@@ -13,8 +13,8 @@ from ....errors import ArgumentValueError, CorruptError, FactoryWagerError, NotF
 from ....flow import Flow
 from ....model import Info, Ref
 from ....model.settings import FORWARDED_STORE, Settings
-from ....model.shell import quote_argument
 from ....operations import Operations
+from ....project.hints import HintBuilder
 from ....project.location import get_current_directory
 from ....records.last_backup import find_last_backup
 from ....stores.provider import is_user_store
@@ -45,6 +45,7 @@ class OverviewScope(NamedTuple):
         option: as in `Overview`.
         store: the store of ``operations``, as ``--store`` names it; ``None`` for the default one.
         in_project: whether the services are the project's, and not one that the user has named.
+        hints: writes the commands in the advice; by default, for a command without options.
     """
 
     operations: Operations
@@ -58,6 +59,7 @@ class OverviewScope(NamedTuple):
     option: str = ""
     store: str | None = None
     in_project: bool = True
+    hints: HintBuilder | None = None
 
 
 class OverviewBuilder:
@@ -74,6 +76,8 @@ class OverviewBuilder:
         self.subject = subject
         self.overview = Overview(now, services=subject.services, option=subject.option)
         self._manifests: Mapping[Manifest, Sequence[str]] = {}  # see `Inventory.distinct`
+        self._hints = subject.hints or HintBuilder(Settings.current())
+        self._differing_in_team: set[Ref] = set()
 
     def build(self) -> Flow[Overview]:
         """Run all steps, and build the overview.
@@ -166,6 +170,8 @@ class OverviewBuilder:
         with closing((yield from take_inventory(resolver, everywhere=is_whole))) as inventory:
             self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
             self._manifests = inventory.distinct
+        if self.overview.missing:
+            self._add(setup_command=self._hints.format_command("setup"))
 
     def _list_own(self) -> list[Info]:
         """The entries that are in the store itself."""
@@ -188,7 +194,7 @@ class OverviewBuilder:
                 continue
             if find_matching_rule(use.outcome, use.request, declaration.requests) is None:
                 ref = entries.get(use.name) or Ref(resolver.manifest.service, declaration.entry)
-                found.append((ref, _describe_blocked_request(use)))
+                found.append((ref, _describe_blocked_request(use, self._hints)))
         self._add(refused=found)
 
     def _load_leaks(self) -> Flow[None]:
@@ -196,24 +202,31 @@ class OverviewBuilder:
         from ....operations.leaks import list_leaks_from_metadata
 
         leaks = yield from list_leaks_from_metadata(self.subject.operations, self._list_own())
-        self._add_leaks(leaks, self.overview._replace(origins={}))
+        self._add_leaks(leaks, None)
 
-    def _add_leaks(self, leaks: Sequence[Leak], overview: Overview) -> None:
-        """Add the leaks of one store; the overview's option names it."""
+    def _add_leaks(self, leaks: Sequence[Leak], store: str | None) -> None:
+        """Add the leaks of one store; ``None`` is the one that the overview is about."""
+        overview = self.overview
         present, replaced = dict(overview.leaked), list(overview.replaced)
         manifests = self._manifests if self.subject.in_project else ()
         services = {*overview.services, *(service for each in manifests for service in each.services)}
         for leak in leaks:
             if leak.is_revoked or not (overview.is_everywhere or leak.ref.service in services):
                 continue
-            entry = overview.format_arguments(leak.ref)
             seen = f"leaked on {leak.found:%Y-%m-%d} ({leak.where})"
             if leak.is_current:
-                present[leak.ref] = f"{seen}; run `fw rotate {entry} --leaked` to replace it"
+                present[leak.ref] = f"{seen}; {self._advise_rotation(leak.ref, store)}"
             else:
-                detail = f"a previous version {seen}; run `fw secret revoke {entry}` to revoke it"
-                replaced.append((leak.ref, detail))
+                revoke = self._hints.format_entry_command("secret revoke", leak.ref, store=store)
+                replaced.append((leak.ref, f"a previous version {seen}; run `{revoke}` to revoke it"))
         self._add(leaked=present, replaced=replaced)
+
+    def _advise_rotation(self, ref: Ref, store: str | None) -> str:
+        """For a variable, `rotate` finds the team's value itself, unless the user has another one."""
+        if store is not None and not self.subject.option and ref not in self._differing_in_team:
+            name = self._hints.find_name(ref, store)
+            store = None if name is not None and name.is_variable else store
+        return f"run `{self._hints.format_entry_command('rotate', ref, '--leaked', store=store)}` to replace it"
 
     def _check_team_file(self) -> Flow[None]:
         """Values in the team file that a former member could read, have leaked, or differ from the user's."""
@@ -239,16 +252,11 @@ class OverviewBuilder:
         finally:
             if not is_here:
                 operations.close()
-        overview = self.overview._replace(option=overview.option or f" --store {STORE}", variables={})
+        store = None if is_here else STORE
         known = [
-            (
-                ref,
-                f"a removed team member had access; run `fw rotate {overview.format_arguments(ref)} --leaked` "
-                "to replace it",
-            )
-            for ref in team.exposed
+            (ref, f"a removed team member had access; {self._advise_rotation(ref, store)}") for ref in team.exposed
         ]
-        self._add(replaced=[*overview.replaced, *known])
+        self._add(replaced=[*self.overview.replaced, *known])
 
     def _compare_with_team(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
@@ -260,9 +268,10 @@ class OverviewBuilder:
             copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
             found = yield from copies.find_differences(manifest.declarations[name] for name in variables)
             differing |= {each.pair.own: each.detail for each in found}
+            self._differing_in_team.update(each.pair.team for each in found)
         self._add(differing=list(differing.items()))
         leaks = yield from list_leaks_from_metadata(team, (yield from team.list()))
-        self._add_leaks(leaks, self.overview._replace(option=f" --store {team.name}", variables={}))
+        self._add_leaks(leaks, team.name)
 
     def _search_dotenv_files(self) -> Flow[None]:
         resolver = self._find_resolver() if self.subject.in_project else None
@@ -336,9 +345,9 @@ class OverviewBuilder:
             self._add_unknown(f"{UNUSED_NOT_CHECKED}: the audit log does not go back to {day}")
 
 
-def _describe_blocked_request(use: RuleUse) -> str:
+def _describe_blocked_request(use: RuleUse, hints: HintBuilder) -> str:
     times = {1: "once", 2: "twice"}.get(use.times, f"{use.times:,} times")
-    command = f"fw agent rule add {use.name} {quote_argument(use.request)}"
+    command = hints.format_command("agent rule add", use.name, use.request)
     return (
         f"{use.request} was blocked {times}; if you did not expect it, find out what made the agent send it; "
         f"otherwise run `{command}` to allow it"

@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....cli.project import current
+from ....cli.secrets.hints import create_hint_builder
 from .builder import OverviewBuilder, OverviewScope
 
 if TYPE_CHECKING:
@@ -44,5 +45,6 @@ def create_overview_builder(
         session.store_option,
         session.settings.named_store,
         not session.has_named_service,
+        create_hint_builder(session, may_change_folder=session.command != "ui"),  # which runs the commands itself
     )
     return OverviewBuilder(subject, datetime.now(UTC))

@@ -9,8 +9,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....model import Info, Ref
 from ....model.ref import variable_to_entry_name
-from ....model.reference import format_entry_arguments
-from ....model.shell import quote_argument
 from ..attention import AttentionItem, AttentionReason, find_attention_items
 
 if TYPE_CHECKING:
@@ -53,6 +51,7 @@ class OverviewFields(NamedTuple):
         variables: the project's variable of each entry that has one.
         protected: the secrets that need a passphrase or a hardware key; see `OverviewBuilder.load_protected`.
         missing: variables that the project requires and that no source has.
+        setup_command: asks for their values.
         failures: sources that could not be read, each with the reason.
         warnings: about the project's dotenv files, git hooks and backup timers, each a sentence with advice.
         by_hand: entries whose next value a person creates, by that file.
@@ -86,6 +85,7 @@ class OverviewFields(NamedTuple):
     variables: Mapping[Ref, str] = {}
     protected: Set[Ref] = frozenset()
     missing: Sequence[str] = ()
+    setup_command: str = "fw setup"
     failures: Sequence[str] = ()
     warnings: Sequence[str] = ()
     by_hand: Set[Ref] = frozenset()
@@ -145,13 +145,6 @@ class Overview(OverviewFields):
         """The name to pass to a command without ``--service``: the variable, if it is named after the secret."""
         name = self.get_name(ref)
         return name if variable_to_entry_name(name) == ref.name else ref.name
-
-    def format_arguments(self, ref: Ref) -> str:
-        """An entry as a command takes it here: by its name alone, if that is enough."""
-        is_plain = ref.service == next(iter(self.services), None) and not ref.name.startswith("-")
-        name = quote_argument(self.get_argument(ref)) if is_plain else format_entry_arguments(*ref)
-        store = self.origins[ref].store if ref in self.origins else None
-        return f"{name}{self.option if store is None else f' --store {store}'}"
 
 
 def add_plaintext_copies(overview: Overview, findings: Sequence[Mapping[str, Any]]) -> Overview:

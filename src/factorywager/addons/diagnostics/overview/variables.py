@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ....model import Info, Ref
 from ....model.paths import format_path
 from ....project.manifest.policy import compute_due_date
+from ....project.sources.source import describe_failure
 from .overview import Overview, SecretOrigin
 
 if TYPE_CHECKING:
@@ -44,7 +45,11 @@ def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -
         ):
             dates[ref] = date
     order = {service: at for at, service in enumerate(dict.fromkeys(ref.service for ref in entries))}
-    failures = {f"could not read {each.description}: {each.error}": each for each in inventory.failures if is_whole}
+    failures = {
+        f"could not read {describe_failure(each.description, each.error)}": each
+        for each in inventory.failures
+        if is_whole and each.error is not None
+    }
     manifest = inventory.resolvers[0].manifest
     return overview._replace(
         project=manifest.project,

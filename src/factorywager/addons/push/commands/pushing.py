@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, PlatformError
 from ....project.delivery import list_deliverable
+from ....project.hints import format_project_command
 from ....project.local_values import LocalValue, are_comparable, read_local_values
 from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ....project.pushed_copies import open_target_resolver
@@ -184,7 +185,7 @@ class Push:
             if name not in allowed or name not in in_scope:
                 raise ArgumentValueError(
                     f"{name} cannot be pushed: it is a setting, is outside the scope, or its `deliver` key forbids it",
-                    hint=f"run `fw project explain {name}` to see its declaration",
+                    hint=f"run `{format_project_command(resolver, 'project explain', name)}` to see its declaration",
                 )
         rest = list_deliverable(manifest, "run", record.scope) if record.is_complete else ()
         selected = set(only or (*record.secrets, *rest))

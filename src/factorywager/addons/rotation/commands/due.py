@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, cast
 
 from ....cli.project import current
 from ....cli.results import Result, Table
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....cli.times import format_iso, format_local
@@ -163,7 +164,8 @@ def _is_protected(session: Session, service: str, names: Sequence[str]) -> bool:
 def _flag_protected(session: Session, planned: ScheduledRotation) -> ScheduledRotation:
     if planned.person or not _is_protected(session, planned.ref.service, [ref.name for ref in _list_refs(planned)]):
         return planned
-    return planned._replace(person=f"it is protected; run `fw rotate {planned.variable}` in a terminal")
+    command = format_entry_command(session, "rotate", planned.ref)
+    return planned._replace(person=f"it is protected; run `{command}` in a terminal")
 
 
 def _warn_needs_attention(
@@ -176,7 +178,7 @@ def _warn_needs_attention(
     for rotated in (journal.items[0] for journal in skipped):
         session.output.warning(
             f"{label_secret(session, rotated.ref)} is protected, so its rotation was not resumed; run "
-            f"`{rotated.command('--resume')}` in a terminal"
+            f"`{format_entry_command(session, 'rotate', rotated.ref, '--resume')}` in a terminal"
         )
     return EXIT_NEEDS_ATTENTION if waiting or skipped else 0
 

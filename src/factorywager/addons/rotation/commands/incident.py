@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final
 
 from ....cli.project import current
 from ....cli.results import Result, Table
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_declared_variable, format_command_argument
+from ....cli.secrets.naming import find_declared_variable
 from ....cli.statuses import EXIT_NEEDS_ATTENTION
 from ....errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
 from ....model.plurals import format_count
@@ -178,12 +179,11 @@ class IncidentRotation:
 
     def _report(self, steps: Mapping[Ref, Step], *, has_run: bool) -> Result[RotationsShown]:
         session, left = self._session, _list_open(steps)
-        commands = {"replace": "fw rotate {} --leaked", "revoke": "fw secret revoke {}"}
         rows = [
             (
                 label_secret(session, ref),
                 _STEP_LABELS[step],
-                commands.get(step, "-").format(format_command_argument(session, ref)),
+                _format_next_command(session, ref, step),
             )
             for ref, step in steps.items()
         ]
@@ -227,6 +227,12 @@ class IncidentRotation:
             except (CorruptError, UnavailableError) as error:
                 warnings.append(error.message)
         return warnings
+
+
+def _format_next_command(session: Session, ref: Ref, step: Step) -> str:
+    if step == "replace":
+        return format_entry_command(session, "rotate", ref, "--leaked")
+    return format_entry_command(session, "secret revoke", ref) if step == "revoke" else "-"
 
 
 def _list_open(steps: Mapping[Ref, Step]) -> list[Ref]:

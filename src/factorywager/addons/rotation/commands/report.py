@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, cast
 
 from ....cli.results import Result, Table
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....cli.times import format_iso_seconds, format_local
@@ -15,7 +16,6 @@ from ....errors import CorruptError, FactoryWagerError
 from ....matching.logins import contains_secret, list_contained_secrets
 from ....matching.parts import find_secret_parts
 from ....model import Ref
-from ....model.ref import format_ref_arguments
 from ....model.shell import quote_argument
 from ....records.journal import Journal, Stage
 from ..record import RotationRecord, describe_state
@@ -35,7 +35,7 @@ def warn_of_copies(session: Session, rotations: Rotations, task: RotationTask) -
             if ref.service != task.ref.service:
                 session.output.warning(
                     f"{ref} also contains the old value and will not be updated; update it with "
-                    f"{_format_edit_command(session, ref)}"
+                    f"`{format_entry_command(session, 'secret edit', ref)}`"
                 )
             elif host is not None:
                 session.output.warning(
@@ -55,10 +55,10 @@ def _warn_of_team_copies(session: Session, task: RotationTask) -> None:
     secrets = list_contained_secrets(session.run(session.operations.require(task.ref)).reveal())
     for ref, text in session.run(read_text_values(other.operations, task.ref.service, everywhere=False)).items():
         if ref.name not in (task.ref.name, *task.also) and contains_secret(text, secrets):
-            edit = f"`fw secret edit --store {other.operations.name} {format_ref_arguments(ref)}`"
+            edit = format_entry_command(session, "secret edit", ref, store=other.operations.name)
             session.output.warning(
                 f"{ref} in {other.other_store_label} also contains the old value and will not be updated; update it "
-                f"with {edit}"
+                f"with `{edit}`"
             )
 
 
@@ -84,10 +84,6 @@ def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
     return {}
 
 
-def _format_edit_command(session: Session, ref: Ref) -> str:
-    return f"`fw secret edit {format_ref_arguments(ref)}{session.store_option}`"
-
-
 def describe_rotation(session: Session, journal: Journal[RotationRecord], *, remind: bool = True) -> str:
     """The outcome of a rotation, in a sentence.
 
@@ -107,7 +103,7 @@ def describe_rotation(session: Session, journal: Journal[RotationRecord], *, rem
             )
         return done
     until = f"after {format_iso_seconds(rotated.waits_until)}" if rotated.waits_until else "later"
-    resume = f"{rotated.command('--resume')}{session.store_option}"
+    resume = format_entry_command(session, "rotate", rotated.ref, "--resume")
     return f"The rotation of {name} is waiting; run `{resume}` {until} to finish it."
 
 

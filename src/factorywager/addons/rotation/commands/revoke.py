@@ -8,15 +8,17 @@ changed.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ....cli.options import DryRunOptions, argument, flag, option
 from ....cli.results import Result
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import format_command_argument, resolve_for_changing
-from ....cli.secrets.team_changes import choose_session, get_team_copy_updater
+from ....cli.secrets.naming import resolve_for_changing
+from ....cli.secrets.team_changes import choose_session, get_team_copy_updater, get_team_session
 from ....cli.session import Session
-from ....errors import InteractionRequiredError, NotFoundError
+from ....errors import FactoryWagerError, InteractionRequiredError, NotFoundError
 from ....operations import leaks
 from . import revoking
 
@@ -42,10 +44,8 @@ class Options(DryRunOptions):
 def run(session: Session, options: Options) -> Result[Revoked]:
     if not options.undo:
         session.allow_protected()
-    if get_team_copy_updater(session) is not None and not revoking.list_old_values(
-        session, resolve_for_changing(session, options.name)
-    ):
-        session = choose_session(session, options.name)
+    if get_team_copy_updater(session) is not None and not _has_old_values(session, options.name):
+        session = _choose_store(session, options.name)
     ref = resolve_for_changing(session, options.name)
     if options.undo:
         return _undo(session, options, ref)
@@ -53,7 +53,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
     if not old:
         if not session.run(session.operations.exists(ref)):
             raise session.operations.missing(ref)
-        rotate = f"to replace the current value, run `fw rotate {format_command_argument(session, ref)} --leaked`"
+        rotate = f"to replace the current value, run `{format_entry_command(session, 'rotate', ref, '--leaked')}`"
         return _build_result(
             session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}."
         )
@@ -75,12 +75,29 @@ def run(session: Session, options: Options) -> Result[Revoked]:
     return _build_result(session, ref, len(old), notes)
 
 
+def _has_old_values(session: Session, name: str) -> bool:
+    return bool(revoking.list_old_values(session, resolve_for_changing(session, name)))
+
+
+def _choose_store(session: Session, name: str) -> Session:
+    """Switch to the team file if only it has the variable, or an old value of it."""
+    chosen = choose_session(session, name)
+    if chosen is session and session.options.store is None:
+        with suppress(FactoryWagerError):  # a user who is no member cannot read the team file
+            if _has_old_values(get_team_session(session), name):
+                return get_team_session(session)
+    return chosen
+
+
 def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
     if options.dry_run:
         return _build_result(
             session, ref, 0, f"Would mark the old values of {label_secret(session, ref)} as valid again."
         )
     number = session.run(leaks.undo_revocation(session.operations, ref))
+    if (other := get_team_copy_updater(session)) is not None and (copy := other.find_copy(ref)) is not None:
+        with suppress(FactoryWagerError):  # see `mark_revoked`
+            number = max(number, session.run(leaks.undo_revocation(other.operations, copy)))
     if not number:
         raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
     return _build_result(
@@ -104,7 +121,7 @@ def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> 
             InteractionRequiredError,
             f"an old value may still be valid. {how}",
             ref,
-            hint=f"after revoking it, run `fw secret revoke {format_command_argument(session, ref)} --done`",
+            hint=f"after revoking it, run `{format_entry_command(session, 'secret revoke', ref, '--done')}`",
         )
 
 

@@ -12,8 +12,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....cli.output import format_sentence
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import format_command_argument
 from ....cli.secrets.team_changes import get_team_copy_updater
 from ....detection.tokens import find_tokens
 from ....errors import ConflictError, FactoryWagerError
@@ -67,10 +67,17 @@ def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
 
 
 def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
-    """Record that these values are revoked."""
+    """Record that these values are revoked, also where their leak was recorded for a copy in the team file."""
     values = [each.value for each in old if each.value is not None]
     lost = [each.leak for each in old if each.leak is not None]
     session.run(leaks.record_revocation(session.operations, ref, values, int(time.time()), lost))
+    other = get_team_copy_updater(session)
+    if other is None or (copy := other.find_copy(ref)) is None:
+        return
+    with suppress(FactoryWagerError):  # a user who is no member has no records for the team file
+        recorded = session.run(leaks.list_leaks(other.operations))
+        if any(leak.ref == copy and leak.matches(value) for leak in recorded for value in values):
+            session.run(leaks.record_revocation(other.operations, copy, values, int(time.time())))
 
 
 def revoke_at_issuer(
@@ -211,6 +218,6 @@ def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
         then = f"{how} Then run" if how else "To try again, run"
         notes.append(
             f"The old value stays valid until it is revoked. {then} "
-            f"`fw secret revoke {format_command_argument(session, ref)}`."
+            f"`{format_entry_command(session, 'secret revoke', ref)}`."
         )
     return notes

@@ -28,11 +28,11 @@ from ....api import database
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
 from ....cli.project import current
 from ....cli.results import Result
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import (
     find_named_declaration,
     find_project,
-    format_command_argument,
     list_declarations,
     resolve_for_changing,
     select_writable_service,
@@ -252,12 +252,11 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
 
 def _explain_missing_driver(session: Session, ref: Ref) -> ArgumentValueError:
     """The error for a secret that no driver fits, with the two commands that the user most likely wants."""
-    name = label_secret(session, ref)
-    typed = format_command_argument(session, ref) if name == str(ref) else f"{name}{session.store_option}"
+    command = partial(format_entry_command, session, "rotate", ref, "--driver")
     return ArgumentValueError(
-        f"don't know how to rotate {name}\n"
-        f"  to generate a random value:   fw rotate {typed} --driver generated\n"
-        f"  to enter a new one yourself:  fw rotate {typed} --driver by-hand",
+        f"don't know how to rotate {label_secret(session, ref)}\n"
+        f"  to generate a random value:   {command('generated')}\n"
+        f"  to enter a new one yourself:  {command('by-hand')}",
         hint="run `fw rotate --help` to see the drivers for databases, AWS, SSH and more",
     )
 
@@ -286,7 +285,7 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
         planned = session.run(plan_rotations(resolver, lambda: Trust().is_allowed(project), [declaration.variable]))
     if not planned:
         raise session.operations.missing(ref)
-    task = planned[0].require_task()
+    task = planned[0].require_task(resolver)
     return task and task._replace(ref=ref)
 
 

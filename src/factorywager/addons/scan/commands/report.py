@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ....cli.results import Table
+from ....cli.secrets.hints import format_entry_command
 from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_manifest, find_project, format_command_argument
+from ....cli.secrets.naming import find_manifest, find_project
 from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED_STORE
-from ....model.shell import quote_argument
 from ....system.files.descriptor import BLOCKED_BY_MACOS
 from ..document import append_gaps, coverage, describe_places, describe_reason
 from ..exposure import Exposure
@@ -198,23 +198,18 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
             ends.add((_label_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
     for ref, source in sorted(seen)[:_MAX_NAMED]:
         step = f"replace it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `fw rotate {_format_entry(session, ref, source)} --leaked` to replace it"
+        step = step or f"run `{_format_command(session, 'rotate', ref, source, '--leaked')}` to replace it"
         yield f"{_label_entry(session, report, ref)} may have leaked; {step}."
     for subject, sentence in sorted(ends):
         yield f"To revoke {subject}: {sentence}"
     for ref, source in sorted(replaced)[:_MAX_NAMED]:
         step = f"revoke it {NOT_STORES[source]}" if source in NOT_STORES else None
-        step = step or f"run `fw secret revoke {_format_entry(session, ref, source)}`"
+        step = step or f"run `{_format_command(session, 'secret revoke', ref, source)}`"
         yield f"A previous version of {_label_entry(session, report, ref)} may still be valid; {step}."
 
 
-def _format_entry(session: Session, ref: Ref, source: str) -> str:
-    """Return the arguments that select an entry from the current directory."""
-    if not source:
-        return format_command_argument(session, ref)
-    return (
-        f"{format_command_argument(session, ref).removesuffix(session.store_option)} --store {quote_argument(source)}"
-    )
+def _format_command(session: Session, command: str, ref: Ref, source: str, *arguments: str) -> str:
+    return format_entry_command(session, command, ref, *arguments, store=source or None)
 
 
 def _describe_skipped(skipped: SkippedPath) -> str:
@@ -283,9 +278,10 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
                 f"`{_format_exceptions(report, entries)}` to accept that"
             )
         elif why == FORGOTTEN:
+            revoke = _format_command(session, "secret revoke", entries[0].ref, entries[0].source)
             session.output.warning(
                 f"did not search for the leaked value of {listing} because it is no longer stored; once it is revoked, "
-                f"run `fw secret revoke {_format_entry(session, entries[0].ref, entries[0].source)}` to record that"
+                f"run `{revoke}` to record that"
             )
     if report.needs_values and report.has_no_secrets:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

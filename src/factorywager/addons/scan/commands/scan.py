@@ -23,6 +23,8 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from ....cli.options import DryRunOptions, flag, option, parse_output_path, remaining, repeated
 from ....cli.project import current
 from ....cli.results import Result
+from ....cli.secrets.hints import format_command
+from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import match_name
 from ....cli.session import Session
 from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
@@ -231,7 +233,10 @@ def _mark_leaks_due(session: Session, report: ScanReport) -> list[str]:
     if not wanted.isdisjoint(found):
         noted = {ref: where for ref, where in found.items() if ref in wanted}
         session.run(leaks.record_leaks(session.operations, noted, int(time.time())))
-        return [f"{ref} is now due for rotation (on_leak); run `fw rotate --due`." for ref in sorted(noted)]
+        command = format_command(session, "rotate", "--due")
+        return [
+            f"{label_secret(session, ref)} is now due for rotation (on_leak); run `{command}`." for ref in sorted(noted)
+        ]
     return []
 
 

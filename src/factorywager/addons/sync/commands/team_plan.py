@@ -5,13 +5,14 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....cli.project import current
+from ....cli.secrets.hints import format_command
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref
 from ....model.ref import variable_to_entry_name
-from ....model.shell import quote_argument
 from ....project.dotenv.lines import get_shadowed_entry_name
 from ....project.team_copies import EntryPair, TeamCopies
 from ....stores.team.file import STORE, TEAM_FILE_NAME
@@ -108,6 +109,8 @@ class TeamPlanner:
                 verdict = self._judge_protected(change, changed_sides[pair])
             elif not pair.has_matching_names or change.name in plan.twins or pair.name in plan.twins.values():
                 verdict = "ambiguous"
+            elif verdict == "missing" and self._transfer.prune and self._is_deleted_copy(pair):
+                verdict = "delete"
             yield PlannedSecret(pair, syncer, change, verdict)
 
     def _judge_protected(self, change: EntryChange, changed: ChangedSide) -> Verdict:
@@ -115,6 +118,11 @@ class TeamPlanner:
         if change.there == ABSENT:
             return "protected" if self._transfer.is_push else "missing"
         return "unchanged" if changed == "neither" else "protected"
+
+    def _is_deleted_copy(self, pair: EntryPair) -> bool:
+        """Whether the source once had the target's current value, although no push or pull has copied it."""
+        changed = self._session.run(self._copies.find_changes([pair]))[pair]
+        return changed == ("own" if self._transfer.is_push else "team")
 
     def _is_included(self, secret: PlannedSecret) -> bool:
         """Whether a command without names covers a secret. A deletion is reported after its declaration is gone."""
@@ -136,7 +144,7 @@ class TeamPlanner:
         elif not self._copies.list_pairs(declared):
             raise ArgumentValueError(
                 f"{name} is not shared, because it is not read from both your store and the team file",
-                hint=f"run `fw project explain {name}` to see where it comes from",
+                hint=f"run `{format_command(self._session, 'project explain', name)}` to see where it comes from",
             )
         raise NotFoundError(
             f"{name} is neither in your store nor in {TEAM_FILE_NAME}",
@@ -145,34 +153,35 @@ class TeamPlanner:
 
     def _explain_skip(self, secret: PlannedSecret) -> str | None:
         pair, is_push = secret.pair, self._transfer.is_push
-        push, pull = (self._format_command(secret, is_push=each) for each in (True, False))
+        if secret.verdict in ("add", "update", "overwrite", "delete", "unchanged"):
+            return None
+        push = partial(format_command, self._session, "team push", pair.name)
+        pull = partial(format_command, self._session, "team pull", pair.name)
         has_own, has_team = secret.change.here != ABSENT, secret.change.there != ABSENT
-        keep_yours = f"`{push}{'' if has_own else ' --prune'} --force`"
-        keep_theirs = f"`{pull}{'' if has_team else ' --prune'}{' --force' if has_own else ''}`"
+        keep_yours = f"`{push('--force') if has_own else push('--prune', '--force')}`"
+        keep_theirs = f"`{pull(*(() if has_team else ('--prune',)), *(('--force',) if has_own else ()))}`"
         if secret.verdict == "protected":
             command = self._copies.format_copy_command(pair, to_team=is_push, is_protected=True, force=has_team)
             return f"your copy is protected; to {'share' if is_push else 'replace'} it, run {command}"
         if secret.verdict == "ambiguous":
-            return f"it is stored under more than one name; see `fw project explain {quote_argument(pair.name)}`"
+            explain = format_command(self._session, "project explain", pair.name)
+            return f"it is stored under more than one name; see `{explain}`"
         if secret.verdict in ("deleted", "behind") and not (has_own and has_team):
             if has_team:
-                return f"you deleted it; to delete it for the team, run `{push} --prune`; to restore it, run `{pull}`"
-            return f"the team deleted it; to delete your copy, run `{pull} --prune`"
+                delete = f"to delete it for the team, run `{push('--prune')}`"
+                return f"you deleted it; {delete}; to restore it, run `{pull()}`"
+            return f"the team deleted it; to delete your copy, run `{pull('--prune')}`"
         return {
             "missing": f"it is not in {'your store' if is_push else TEAM_FILE_NAME}",
-            "behind": f"the team has a newer value; run `{pull}`"
+            "behind": f"the team has a newer value; run `{pull()}`"
             if is_push
-            else f"you changed it; to share it, run `{push}`; to discard it, run {keep_theirs}",
+            else f"you changed it; to share it, run `{push()}`; to discard it, run {keep_theirs}",
             "conflict": f"{_describe_conflict(has_own=has_own, has_team=has_team)}; to keep yours, run {keep_yours}; "
             f"to keep the team's, run {keep_theirs}",
             "unreadable": "your value is empty or unreadable; set it again"
             if secret.change.here.unreadable
             else "the team's value has a merge conflict or is unreadable; run `fw team list`",
         }.get(secret.verdict)
-
-    def _format_command(self, secret: PlannedSecret, *, is_push: bool) -> str:
-        options = f"{self._session.profile_option}{self._session.store_option}"
-        return f"fw team {'push' if is_push else 'pull'} {quote_argument(secret.pair.name)}{options}"
 
 
 def _describe_conflict(*, has_own: bool, has_team: bool) -> str:

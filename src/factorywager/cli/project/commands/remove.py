@@ -12,9 +12,9 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 from ....model.paths import format_path
-from ....model.ref import describe_store, format_ref_arguments
-from ....model.shell import quote_argument
+from ....model.ref import describe_store
 from ....project.delivery import check_declared
+from ....project.hints import HintBuilder
 from ....project.inventory import ValueLocation, take_inventory
 from ...options import DryRunOptions, ProjectOptions, argument, parse_new_name
 from ...results import Result
@@ -52,11 +52,12 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
 
 def _describe_values(session: Session, places: Sequence[ValueLocation]) -> Iterator[str]:
     """Say where the variable still has a value, and how to delete it."""
+    hints = HintBuilder(session.settings)
     for place in places:
         if place.operations is not None and place.ref is not None:
             store = place.operations.name
-            option = session.store_option if store == session.store else f" --store {quote_argument(store)}"
-            command = f"fw delete{option} {format_ref_arguments(place.ref)}"
+            other = None if store == session.store else store
+            command = hints.format_entry_command("delete", place.ref, store=other)
             yield f"A value remains in {describe_store(store)}. To delete it, run `{command}`."
         elif place.error is not None:
             yield f"A value may remain in {place.description}, which could not be checked: {place.error.message}."

@@ -41,8 +41,9 @@ from ....system.files.private import make_private_directory
 from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
 from ...output import STDOUT
 from ...results import Result, Table
+from ...secrets.hints import format_entry_command
 from ...secrets.labels import label_secret
-from ...secrets.naming import find_variable, format_command_argument
+from ...secrets.naming import find_variable
 from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
 from ...secrets.purging import list_journal_kinds
 from ...session import Session
@@ -170,10 +171,10 @@ def _protect(
     if changed:
         deleted = f", and {'delete' if options.dry_run else 'deleted'} {losses}" if losses else ""
         labels = _list_labels(session, [plan.ref for plan in changed])
-        name = format_command_argument(session, changed[0].ref) if len(changed) == 1 else "NAME"
+        rotate = format_entry_command(session, "rotate", changed[0].ref) if len(changed) == 1 else "fw rotate NAME"
         notes.append(f"{options.past_or_would('protected', 'protect').capitalize()} {labels}{deleted}.")
         notes += ["Readable copies may still exist:", *(f"  {each}" for each in remaining_copies)]
-        notes.append(f"To make those copies useless, run `fw rotate {name}`.")
+        notes.append(f"To make those copies useless, run `{rotate}`.")
     notes += [f"Not protected: {each}" for each in unprotected]
     for plan in changed:
         if plan.is_leaked:

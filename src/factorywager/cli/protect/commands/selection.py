@@ -12,6 +12,7 @@ from ....model.ref import describe_store, is_reserved, looks_like_variable, vari
 from ....model.reference import holds_reference
 from ....operations.tool_credentials import find_login
 from ...project import current
+from ...secrets.hints import format_command
 from ...secrets.labels import label_secret
 from ...secrets.naming import resolve_for_changing
 
@@ -31,7 +32,8 @@ def select_named(session: Session, names: Sequence[str]) -> list[Ref]:
             raise NotFoundError(
                 f"{name} has no value in {describe_store(session.store)}"
                 f"{' for this profile' if session.settings.profiles else ''}",
-                hint=f"it is in {', '.join(each.description for each in places)}; `fw set {name}` stores your own",
+                hint=f"it is in {', '.join(each.description for each in places)}; "
+                f"`{format_command(session, 'set', name)}` stores your own",
             )
         refs += (len(found) > 1 and _skip_references(session, found)) or found or [_find_entry(session, name)]
     for ref in refs:

@@ -15,6 +15,7 @@ from ....project.manifest_file import find_nearest_manifest
 from ....project.permission_keeping import keep_permission
 from ...output import format_sentence
 from ...project import current
+from ..hints import format_command
 from ..naming import find_declaration, find_project, is_typed_as_variable
 
 if TYPE_CHECKING:
@@ -103,8 +104,8 @@ class PendingDeclaration(NamedTuple):
         if session.dry_run or session.store == "team" or current.team_manifest(session) is None:
             return []
         return [
-            f"Only you have this value, so `fw run` will fail for your teammates. To share it, run `fw team push "
-            f"{self.variable}{session.profile_option}{session.store_option}` and commit both files."
+            f"Only you have this value, so `fw run` will fail for your teammates. To share it, run "
+            f"`{format_command(session, 'team push', self.variable)}` and commit both files."
         ]
 
 

@@ -13,6 +13,7 @@ from ....model.reference import Reference
 from ....model.settings import FORWARDED_STORE
 from ...project import current
 from .. import naming
+from ..hints import format_command
 from .get import EntryValue, read_entry
 
 if TYPE_CHECKING:
@@ -88,7 +89,7 @@ def _resolve_variable(
     if outcome.value is None:
         raise NotFoundError(
             f"the optional variable {declaration.variable} is not set",
-            hint=f"run `fw set {declaration.variable}{session.profile_option}` to store a value",
+            hint=f"run `{format_command(session, 'set', declaration.variable)}` to store a value",
         )
     return EntryValue(
         entry_ref or Ref(resolver.manifest.service, declaration.entry), outcome.value, outcome.source or ""

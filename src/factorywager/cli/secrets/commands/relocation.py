@@ -15,6 +15,7 @@ from ....model.secret import is_protected
 from ....operations.limits import PlannedEntry, require_within_limits
 from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
 from ...results import Result
+from ..hints import format_entry_command
 from ..labels import label_secret
 from ..moving import (
     EntryLocation,
@@ -31,7 +32,6 @@ from ..naming import (
     find_entry,
     find_first_existing,
     find_project,
-    format_command_argument,
     is_project_service,
     list_candidates,
     list_declarations,
@@ -146,7 +146,7 @@ def _resolve_target(
     text, provider = options.target, None
     if text is None and options.to_service is None and options.to_store is None:
         clipboard = (
-            f"to copy the value to the clipboard, run `fw get {format_command_argument(session, old.ref)} --copy`"
+            f"to copy the value to the clipboard, run `{format_entry_command(session, 'get', old.ref, '--copy')}`"
         )
         raise ArgumentValueError(
             "missing destination: specify TARGET, --to-service or --to-store", hint=None if is_move else clipboard
@@ -201,8 +201,8 @@ def _require_protection(session: Session, old: EntryLocation, new: EntryLocation
             ArgumentValueError,
             f"the secret is protected, which the {new.operations.name} store does not support; nothing was changed",
             old.ref,
-            hint="to store it there unprotected, first run `fw protect --undo "
-            f"{format_command_argument(session, old.ref)}`",
+            hint="to store it there unprotected, first run "
+            f"`{format_entry_command(session, 'protect', old.ref, '--undo')}`",
         )
 
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.ref import format_ref_arguments
 from ....stores.team.file import STORE
 from ...options import DryRunOptions, argument
 from ...results import Result
+from ...secrets.hints import format_entry_command
 from ...secrets.naming import list_candidates
 from ...session import Session
 from .. import current
@@ -36,10 +36,8 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     label = label_team_secret(session, ref)
     notes = [f"{options.past_or_would('kept', 'keep').capitalize()} {options.member}'s value of {label}."]
     if ref in status.exposed:
-        notes.append(
-            "A removed member may know this value. Replace it with `fw rotate --store team "
-            f"{format_ref_arguments(ref)} --leaked`."
-        )
+        rotate = format_entry_command(session, "rotate", ref, "--leaked", store=STORE)
+        notes.append(f"A removed member may know this value. Replace it with `{rotate}`.")
     return Result(
         lambda: {
             "service": ref.service,

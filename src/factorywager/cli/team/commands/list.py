@@ -62,9 +62,9 @@ def _advise_rotation(session: Session, refs: Sequence[Ref]) -> str:
     """For the project's variables, `rotate` finds the team file itself, and also updates the user's copy."""
     is_declared = team_manifest(session) is not None and all(list_declarations(session, ref) for ref in refs)
     command = f"`fw rotate {'' if is_declared else '--store team '}NAME --leaked`"
-    has_profiles = is_declared and any(ref.service != session.service for ref in refs)
-    profile_hint = " Add --profile if needed." if has_profiles else ""
-    return f'Replace each secret marked "to rotate" with {command}.{profile_hint}'
+    is_elsewhere = is_declared and any(ref.service != session.service for ref in refs)
+    more = " For other profiles and apps, `fw status` shows each command." if is_elsewhere else ""
+    return f'Replace each secret marked "to rotate" with {command}.{more}'
 
 
 def label_team_secret(session: Session, ref: Ref) -> str:

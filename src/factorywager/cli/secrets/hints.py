@@ -1,0 +1,81 @@
+"""The commands in a session's hints; `project/hints.py` decides how they are written."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ...errors import FactoryWagerError
+from ...model import Ref
+
+if TYPE_CHECKING:
+    from ...project.hints import HintBuilder
+    from ..session import Session
+
+# A command around `format_ref_arguments`, unless the entry needs quotes.
+_LIBRARY_COMMAND: Final = re.compile(
+    r"`fw (?P<command>(?:secret )?[a-z]+)(?P<before>(?: --[a-z-]+)*)"
+    r" --service (?P<service>[\w./-]+) (?P<name>\w[\w.-]*)(?P<after>(?: [\w-]+)*)`"
+)
+
+
+def format_entry_command(session: Session, command: str, ref: Ref, *arguments: str, store: str | None = None) -> str:
+    """Format a command that works on exactly this entry: ``fw rotate STRIPE_KEY --leaked --profile production``.
+
+    Args:
+        store: the name of the entry's store; by default, the one in use.
+    """
+    if store in (None, session.store):
+        store = session.options.store  # the settings lack that of `Session.switch_store`
+    return get_hint_builder(session).format_entry_command(command, ref, *arguments, store=store)
+
+
+def format_command(session: Session, command: str, *arguments: str) -> str:
+    """Format a command for this session's profiles and store: ``fw setup API_KEY --profile staging``."""
+    return get_hint_builder(session).format_command(command, *arguments, store=session.options.store)
+
+
+def rewrite_library_commands(session: Session, text: str, store: str | None = None) -> str:
+    """Rewrite the commands in a message of the library, which knows an entry only by its service and stored name.
+
+    It calls no store, because a warning may come from within a call.
+    """
+    from ...project.hints import HintBuilder
+
+    def rewrite(found: re.Match[str]) -> str:
+        ref = Ref(found["service"], found["name"])
+        hints = HintBuilder(session.settings, lambda _, stronger: stronger.service != ref.service)  # an app's may exist
+        arguments = (found["before"] + found["after"]).split()
+        other = None if store is None or store == session.store else store
+        return f"`{hints.format_entry_command(found['command'], ref, *arguments, store=other)}`"
+
+    return _LIBRARY_COMMAND.sub(rewrite, text)
+
+
+def get_hint_builder(session: Session) -> HintBuilder:
+    """The builder that all hints of a command share."""
+    return session.get_cached(create_hint_builder)
+
+
+def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> HintBuilder:
+    """Create a builder; see `HintBuilder` for the argument."""
+    from ...project.hints import HintBuilder
+
+    def has_entry(store: str | None, ref: Ref) -> bool:
+        if (store or session.settings.store) == "team":
+            return ref in session.get_cached(_list_team_entries)
+        if store in (None, session.options.store):
+            operations = session.operations.internally("hint")
+            operations.interactive = False
+            with suppress(FactoryWagerError):
+                return session.run(operations.exists(ref))
+        return True  # unknown, so the hint must not depend on it
+
+    return HintBuilder(session.settings, has_entry, may_change_folder=may_change_folder)
+
+
+def _list_team_entries(_: Session) -> set[Ref]:
+    from ...project.team_file import list_team_entries
+
+    return set(list_team_entries())
