@@ -1,0 +1,474 @@
+"""Advice works when it is followed.
+
+Each case creates an everyday problem, runs the command that reports it, and pastes the `fw` command from that report
+into the same shell. Then the report must no longer show the problem, and `fw run` must deliver the expected values.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+import shutil
+from typing import NamedTuple
+
+import pytest
+
+from factorywager.errors import InteractionNotAllowedError, InteractionRequiredError
+
+from .situations import make_value, write_project
+from .user import User, parse_environment
+
+NEW, OTHER, MATES = make_value("new"), make_value("other"), make_value("a teammate's")
+TOKEN, LIVE, WEB = make_value("token"), make_value("live"), make_value("web")
+FILES = {
+    ".gitignore": ".env*\n",
+    "requirements.txt": "python-dotenv\n",
+    "app.py": "from dotenv import load_dotenv\nload_dotenv()\n",
+    ".env": f"API_TOKEN={TOKEN}\nPORT=3000\n",
+    ".env.production": f"API_TOKEN={LIVE}\n",
+    "apps/web/requirements.txt": "python-dotenv\n",
+    "apps/web/app.py": "from dotenv import load_dotenv\nload_dotenv()\n",
+    "apps/web/.env": f"WEB_SECRET={WEB}\n",
+}
+ROTATED = "a new random value"
+COMMAND = re.compile(r"`((?:cd \S+ && )?fw (?!run`)[^`]+)`|:  +((?:cd \S+ && )?fw .+)")
+
+
+class Case(NamedTuple):
+    """A problem and its outcome.
+
+    Attributes:
+        steps: shell-like lines that cause it; see `Shell.run_line`.
+        report: the command that reports it.
+        problem: text of the report that must be gone afterwards; the advice is the first command after it.
+        values: what `run` delivers afterwards, by ``VARIABLE``, ``VARIABLE production`` or ``VARIABLE apps/web``.
+        typed: what the user enters for the advised command.
+        recheck: the command that must no longer report the problem, if it is not ``report``; ``None`` for none.
+        after: the text that must be gone from its output, if it is not ``problem``.
+        advice: how the advised command starts, if that matters.
+        is_exact: whether it has ``--service``, because no variable leads to the entry.
+        commands: how many commands the advice has.
+    """
+
+    steps: list[str]
+    report: str
+    problem: str
+    values: dict[str, str | None] = {}  # noqa: RUF012
+    typed: str = NEW
+    recheck: str | None = ""
+    after: str = ""
+    advice: str = ""
+    is_exact: bool = False
+    commands: int = 1
+
+
+def set_value(arguments, value=OTHER):
+    return f"fw set {arguments} <<< {value}"
+
+
+def declare(line, manifest="factorywager.toml"):
+    return f"sed -i '/^\\[secrets\\]/a {line}' {manifest}"
+
+
+def leak(value):
+    return [f"echo {value} > notes.txt; git add notes.txt; git commit -qm Notes"]
+
+
+def add_keys(keys):
+    return f"sed -i 's/^API_TOKEN = {{/&{keys}, /; s/, }}/ }}/' factorywager.toml"
+
+
+def add_command_source(manifest="factorywager.toml"):
+    table = f'[sources.tool]\nkind = "command"\ncommand = ["echo", "{NEW}"]'
+    return [f"echo '{table}' >> {manifest}", declare('FROM_TOOL = { chain = ["tool"] }', manifest)]
+
+
+PRODUCTION = "export FACTORYWAGER_PROFILE=production"
+DELETE_BOTH = ["fw delete API_TOKEN", "fw delete API_TOKEN --profile production"]
+DELETE_IN_APP = ["cd apps/web && fw delete WEB_SECRET", "cd ../.."]
+ONLY_DEFAULT = {"API_TOKEN": NEW, "API_TOKEN production": LIVE}
+ONLY_PRODUCTION = {"API_TOKEN": TOKEN, "API_TOKEN production": NEW}
+IN_APP = {"WEB_SECRET apps/web": NEW}
+MATE_SETS = f"mate {set_value('API_TOKEN --store team', MATES)}"
+MATE_SETS_PRODUCTION = f"mate {set_value('API_TOKEN --store team --profile production', MATES)}"
+
+# The cases of the first table of each pair run in every CI run; the others are sampled.
+ALONE = {
+    "missing": Case(["fw delete API_TOKEN"], "fw run -- true", "is missing", {"API_TOKEN": NEW}),
+    "missing in a profile": Case(
+        DELETE_BOTH, "fw status --profile production", "Missing:", {"API_TOKEN production": NEW}
+    ),
+    "missing beside the shell's profile": Case(
+        ["fw delete API_TOKEN", PRODUCTION], "fw run --profile default -- true", "is missing", {"API_TOKEN": NEW}
+    ),
+    "missing in an app": Case(DELETE_IN_APP, "fw check", "is missing", IN_APP),
+    "missing in the named store": Case(
+        ["fw delete API_TOKEN", "export FACTORYWAGER_STORE=memory"], "fw run --store vault -- true", "is missing"
+    ),
+    "invalid": Case([add_keys('type = "int"')], "fw check", "must be", {"API_TOKEN": "4"}, typed="4"),
+    "still required": Case(
+        ["cd apps/web"], "fw delete WEB_SECRET", "still requires", recheck="fw run -- true", after="is missing"
+    ),
+    "undeclared, with a value left": Case(
+        [set_value("SMTP_KEY --profile production")],
+        "fw project remove SMTP_KEY",
+        "A value remains",
+        recheck="fw list --all",
+        after="smtp",
+    ),
+    "committed, of a profile": Case(leak(LIVE), "fw scan .", "may have leaked", ONLY_PRODUCTION),
+    "committed, of an app": Case(leak(WEB), "fw scan .", "may have leaked", IN_APP),
+    "leaked and replaced": Case(
+        [f"fw rotate API_TOKEN --leaked --profile production <<< {NEW}"], "fw status", "previous version leaked"
+    ),
+    "due": Case(
+        [add_keys('on_leak = "due", rotate = { driver = "generated" }'), *leak(LIVE)],
+        "fw scan . --profile production",
+        "is now due",
+        {"API_TOKEN production": ROTATED},
+    ),
+    "expired": Case(["expire"], "fw run --profile production -- true", "expired on", {"API_TOKEN production": NEW}),
+    "hidden by an empty line": Case(["echo API_TOKEN= > .env"], "fw check", "is empty in", {"API_TOKEN": TOKEN}),
+    "plaintext left": Case([f"echo SMTP_PASSWORD={NEW} >> .env"], "fw status", "in plaintext", {"SMTP_PASSWORD": NEW}),
+    "not allowed in an app": Case(
+        add_command_source("apps/web/factorywager.toml"), "fw check", "FROM_TOOL", {"FROM_TOOL apps/web": NEW}
+    ),
+    "interrupted import": Case(["interrupt"], "fw doctor", "interrupted", {"SMTP_PASSWORD": NEW}),
+}
+MORE_ALONE = {
+    "missing in a profile, by check": Case(
+        DELETE_BOTH, "fw check --profile production", "is missing", {"API_TOKEN production": NEW}
+    ),
+    "missing in an app, by run": Case(DELETE_IN_APP, "fw run -- true", "no value for", IN_APP),
+    "optional and not set": Case(
+        [declare("SMTP_KEY = { required = false }")],
+        "fw get SMTP_KEY --profile production",
+        "is not set",
+        {"SMTP_KEY production": NEW, "SMTP_KEY": None},
+    ),
+    "already set": Case([], "fw setup API_TOKEN --profile production", "already set", ONLY_PRODUCTION, recheck=None),
+    "still inherited": Case(
+        [PRODUCTION], "fw delete API_TOKEN", "still has a value", recheck="fw list --all", after="api"
+    ),
+    "committed": Case(leak(TOKEN), "fw scan .", "may have leaked", ONLY_DEFAULT),
+    "committed, beside the shell's profile": Case(
+        [*leak(TOKEN), PRODUCTION], "fw scan .", "may have leaked", ONLY_DEFAULT
+    ),
+    "committed, beside the shell's service": Case(
+        [*leak(LIVE), "export FACTORYWAGER_SERVICE=local.shop"],
+        "fw scan .",
+        "may have leaked",
+        ONLY_PRODUCTION,
+        is_exact=True,
+    ),
+    "committed, and an app has its own value": Case(
+        [
+            *leak(TOKEN),
+            declare("API_TOKEN = {}", "apps/web/factorywager.toml"),
+            f"cd apps/web && {set_value('API_TOKEN')}",
+        ],
+        "fw scan ../..",
+        "may have leaked",
+        {"API_TOKEN apps/web": OTHER},
+    ),
+    "leaked": Case(
+        [add_keys('on_leak = "due"'), *leak(TOKEN), "fw scan . || true"],
+        "fw status",
+        "leaked   leaked on",
+        ONLY_DEFAULT,
+    ),
+    "no driver": Case(
+        [],
+        "fw rotate API_TOKEN --profile production",
+        "don't know",
+        {"API_TOKEN production": ROTATED, "API_TOKEN": TOKEN},
+        recheck=None,
+    ),
+    "nothing to revoke": Case(
+        [], "fw secret revoke API_TOKEN --profile production", "no previous values", ONLY_PRODUCTION
+    ),
+    "inherited, so not rotated": Case(
+        ["fw delete API_TOKEN --profile production"],
+        "fw rotate API_TOKEN --profile production --dry-run",
+        "is inherited",
+        ONLY_PRODUCTION,
+    ),
+    "old value in another profile": Case(
+        [set_value("API_TOKEN --profile production", TOKEN), "export EDITOR=tee"],
+        "fw rotate API_TOKEN --driver generated --dry-run",
+        "also contains",
+        ONLY_PRODUCTION,
+    ),
+    "plaintext left in an app": Case(
+        [f"echo SMTP_PASSWORD={NEW} >> apps/web/.env"], "fw check", "in plaintext", {"SMTP_PASSWORD apps/web": NEW}
+    ),
+    "not allowed": Case(add_command_source(), "fw run -- true", "FROM_TOOL", {"FROM_TOOL": NEW}),
+    "not allowed in a profile": Case(
+        [*add_command_source(), "fw allow"],
+        "fw run --profile production -- true",
+        "FROM_TOOL",
+        {"FROM_TOOL production": NEW},
+    ),
+    "two spellings": Case(["duplicate"], "fw doctor", "has both", {"API_TOKEN": TOKEN}, is_exact=True),
+}
+IN_TEAM = {
+    "outdated copy in a profile": Case([MATE_SETS_PRODUCTION], "fw status", "is outdated"),
+    "outdated copy in an app": Case(
+        [f"mate cd apps/web && {set_value('WEB_SECRET --store team')}"], "fw status", "is outdated"
+    ),
+    "outdated and protected": Case(["protect", MATE_SETS], "fw status", "is outdated", {"API_TOKEN": MATES}),
+    "changed on both sides": Case(
+        [set_value("API_TOKEN"), MATE_SETS], "fw check", "differs from", {"API_TOKEN": MATES}
+    ),
+    "deleted here": Case(
+        ["cd apps/web"],
+        "fw delete WEB_SECRET --undeclare",
+        "still has",
+        recheck="fw list --store team --all",
+        after="web",
+        advice="fw team push",
+    ),
+    "deleted by the team": Case(
+        ["mate fw delete API_TOKEN --store team --profile production", "fw allow --profile production"],
+        "fw team pull --profile production",
+        "the team deleted",
+    ),
+    "member removed, in a profile": Case(
+        ["fw team remove mate"],
+        "fw status",
+        "API_TOKEN (local.shop/production)  leaked   a removed",
+        ONLY_PRODUCTION,
+        advice="fw rotate API_TOKEN --leaked --profile production",
+    ),
+    "leaked in the team file": Case(
+        [f"fw rotate API_TOKEN --leaked --store team <<< {NEW}"],
+        "fw secret revoke API_TOKEN",
+        "may still be valid",
+        recheck="fw status",
+        after="leaked",
+    ),
+}
+MORE_IN_TEAM = {
+    "outdated copy": Case([MATE_SETS], "fw run -- true", "is outdated", {"API_TOKEN": MATES}),
+    "outdated copy beside the shell's profile": Case(
+        [MATE_SETS, PRODUCTION], "fw run --profile default -- true", "is outdated"
+    ),
+    "changed here": Case([], set_value("API_TOKEN", NEW), "still has a different", {"API_TOKEN": NEW}),
+    "changed and protected": Case(
+        ["protect"],
+        set_value("API_TOKEN", NEW),
+        "still has a different",
+        {"API_TOKEN": NEW},
+        recheck="fw check",
+        after="differs",
+        commands=2,
+    ),
+    "push in conflict": Case(
+        [set_value("API_TOKEN", NEW), MATE_SETS], "fw team push API_TOKEN", "conflicts", {"API_TOKEN": NEW}
+    ),
+    "not shared yet": Case(
+        [], set_value("SMTP_KEY", NEW), "Only you have", recheck="mate fw run -- true", after="missing"
+    ),
+    "deleted here, and still declared": Case(
+        ["cd apps/web"],
+        "fw delete WEB_SECRET",
+        "still has",
+        recheck="fw list --store team --all",
+        after="web",
+        advice="fw team push WEB_SECRET --prune",
+    ),
+    "deleted here, and never pushed": Case(
+        [set_value("SMTP_KEY"), "fw secret copy SMTP_KEY --to-store team"],
+        "fw delete SMTP_KEY",
+        "still has",
+        recheck="fw list --store team --all",
+        after="smtp",
+        advice="fw team push SMTP_KEY --prune",
+    ),
+    "deleted here, and changed by the team": Case(
+        [MATE_SETS_PRODUCTION],
+        "fw delete API_TOKEN --profile production",
+        "factorywager.team still has",
+        recheck="fw list --store team --all",
+        after="production",
+    ),
+    "deleted from the team file": Case(
+        [],
+        "fw delete API_TOKEN --store team --profile production",
+        "store still has",
+        {"API_TOKEN production": TOKEN},
+        recheck=None,
+        advice="fw team pull API_TOKEN --prune",
+    ),
+    "member removed, in an app": Case(
+        ["fw team remove mate"], "fw status", "WEB_SECRET (local.shop.apps.web)   leaked   a removed", IN_APP
+    ),
+    "member removed, and an own value": Case(
+        [set_value("API_TOKEN"), "fw team remove mate"],
+        "fw status",
+        "API_TOKEN                          leaked   a removed",
+        {"API_TOKEN": OTHER},
+    ),
+    "member removed, and an inherited own value": Case(
+        ["fw delete API_TOKEN --profile production", "fw team remove mate"],
+        "fw status",
+        "API_TOKEN (local.shop/production)  leaked   a removed",
+        ONLY_PRODUCTION,
+    ),
+    "leaked in the team file, by status": Case(
+        [f"fw rotate API_TOKEN --leaked --store team <<< {NEW}"], "fw status", "previous version leaked"
+    ),
+}
+
+# Steps that no command line takes: each is a Python program.
+PROGRAMS = {
+    "duplicate": f"""
+from factorywager.blocking import Secrets
+Secrets().set("local.shop", "API_TOKEN", "{OTHER}")
+""",
+    "expire": f"""
+from datetime import UTC, datetime
+from factorywager.blocking import Secrets
+Secrets().set("local.shop/production", "api-token", "{LIVE}", expires=datetime(2020, 1, 1, tzinfo=UTC))
+""",
+    "interrupt": f"""
+import os
+from factorywager.cli.main import main
+from factorywager.migration.undo import Progress
+print("SMTP_PASSWORD={NEW}", file=open(".env", "a"), flush=True)
+create = Progress.__new__
+Progress.__new__ = lambda cls, what, *rest: os._exit(0) if what == "verifying values" else create(cls, what, *rest)
+main(["import", ".env"])
+""",
+}
+
+
+class Shell:
+    """A user's shell: it keeps its folder and its variables between lines."""
+
+    def __init__(self, folder):
+        self.user = User(folder / "ada")
+        self.mate = User(folder / "mate")
+        self.root = self.user.directory = self.mate.directory = folder / "ada" / "shop"
+
+    def run_line(self, line, stdin=""):
+        """Run ``fw …`` with an optional ``<<< INPUT``, ``mate fw …``, ``cd``, ``export``, or any line of bash."""
+        user = self.mate if line.startswith("mate ") else self.user
+        line, _, given = line.removeprefix("mate ").partition(" <<< ")
+        if line.startswith("cd "):
+            folder, _, line = line.removeprefix("cd ").partition(" && ")
+            user.directory = (user.directory / folder).resolve()
+        if line == "protect":
+            user.prepare_protection()
+            user.do("protect API_TOKEN --profile default")
+        elif line in PROGRAMS:
+            return user.start("python", "-c", PROGRAMS[line])
+        elif line.startswith("export "):
+            name, _, value = line.removeprefix("export ").partition("=")
+            user.env[name] = value
+        elif line.startswith("fw "):
+            return user.fw(shlex.split(line)[1:], given or stdin)
+        elif line:
+            return user.start("bash", "-ec", line)
+        return None
+
+    def require_success(self, line, stdin=""):
+        done = self.run_line(line.removesuffix(" || true"), stdin)
+        if done is not None and not line.endswith(" || true"):
+            assert done.status == 0, f"`{line}` exited with {done.status}:\n{done.out.decode()}{done.err}"
+
+    def read_output(self, line):
+        done = self.run_line(line)
+        return done.out.decode() + done.err
+
+    def read_delivered(self, variable, place=""):
+        self.user.directory = self.root / place if "/" in place else self.root
+        profile = "default" if "/" in place else place or "default"
+        return parse_environment(self.user.do(f"run --profile {profile} -- env -0")).get(variable)
+
+
+@pytest.fixture(scope="module")
+def snapshots(tmp_path_factory):
+    """The folder in which every case runs, with copies of its two first states beside it. Records depend on paths."""
+    folder = tmp_path_factory.mktemp("advice") / "home"
+    shell = Shell(folder)
+    write_project(shell.user, shell.root, FILES)
+    shell.require_success("fw import .env .env.production apps/web/.env")
+    shell.require_success("git add -A; git commit -qm Import")
+    shutil.copytree(folder, folder.with_name("alone"), symlinks=True)
+    (folder / "mate.pub").write_text(shell.mate.do("team key"))
+    for line in (
+        "fw team init ada",
+        f"fw team add mate {folder}/mate.pub",
+        "fw team push API_TOKEN",
+        "fw team push API_TOKEN --profile production",
+        "git add -A; git commit -qm Share",
+        "cd apps/web && fw team push WEB_SECRET",
+        "git commit -qam 'Share more'",
+    ):
+        shell.require_success(line)
+    shutil.copytree(folder, folder.with_name("team"), symlinks=True)
+    return folder
+
+
+def open_shell(folder, state):
+    shutil.rmtree(folder)
+    shutil.copytree(folder.with_name(state), folder, symlinks=True)
+    return Shell(folder)
+
+
+def find_commands(report, start=0):
+    return [found[1] or found[2] for found in COMMAND.finditer(report, start)]
+
+
+def paste_command(shell, command, typed):
+    """Run an advised command. If it has a question for a terminal, run the form that it advises for scripts."""
+    folder = shell.user.directory
+    done = shell.run_line(command, typed)
+    if done.status == InteractionRequiredError.exit_status or done.status == InteractionNotAllowedError.exit_status:
+        done = shell.run_line(find_commands(done.err)[-1], typed)
+    assert done.status == 0, f"`{command}` exited with {done.status}:\n{done.err}"
+    shell.user.directory = folder
+
+
+def follow_advice(shell, case):
+    for step in case.steps:
+        shell.require_success(step)
+    report = shell.read_output(case.report)
+    print(report)
+    assert case.problem in report
+    commands = find_commands(report, report.index(case.problem))[: case.commands]
+    assert len(commands) == case.commands
+    assert commands[0].startswith(case.advice)
+    for command in commands:
+        assert ("--service" in command) == case.is_exact
+        paste_command(shell, command, case.typed)
+    if case.recheck is not None:
+        assert (case.after or case.problem).lower() not in shell.read_output(case.recheck or case.report).lower()
+    shell.user.env.pop("FACTORYWAGER_SERVICE", None)
+    for place, expected in case.values.items():
+        delivered = shell.read_delivered(*place.split())
+        assert delivered not in (None, TOKEN, LIVE) if expected == ROTATED else delivered == expected, place
+
+
+def list_cases(always, sampled):
+    marked = [(always, [pytest.mark.long, pytest.mark.smoke]), (sampled, [pytest.mark.long])]
+    return [pytest.param(case, id=name, marks=mark) for table, mark in marked for name, case in table.items()]
+
+
+@pytest.mark.parametrize("case", list_cases(ALONE, MORE_ALONE))
+def test_advice_fixes_the_problem(snapshots, case):
+    follow_advice(open_shell(snapshots, "alone"), case)
+
+
+@pytest.mark.parametrize("case", list_cases(IN_TEAM, MORE_IN_TEAM))
+def test_advice_fixes_the_problem_in_a_team(snapshots, case):
+    follow_advice(open_shell(snapshots, "team"), case)
+
+
+@pytest.mark.long
+def test_an_unreadable_entry_is_named_once(snapshots):
+    shell = open_shell(snapshots, "team")
+    stranger = User(snapshots / "stranger")
+    stranger.directory = shell.root
+    assert stranger.fw("get API_TOKEN").err.count("local.shop/api-token") == 1
