@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.long, pytest.mark.smoke]
 SOURCE = Path(factorywager.__file__).parent
 FIELD = "\0"  # stands for a replacement field of an f-string
 QUOTED_COMMAND = re.compile(r"(?:`|\| )(?:fw|factorywager) ([^`|(\s][^`|]*)(?=[`|])")
-BUILDER_CALL = re.compile(r"\bformat_(entry_|project_|store_)?command\(")
+BUILDER_CALL = re.compile(r"\bformat_(entry_|exact_|project_|store_)?command\(")
 RELEVANT_LINE = re.compile(r"fw |`factorywager |_command\(")
 HAND_MADE = re.compile(
     rf"\bfw (set|get|delete|rotate|protect|setup|project explain|team (push|pull)|secret (?!migrate)\w+)\b"

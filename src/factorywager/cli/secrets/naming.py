@@ -18,6 +18,7 @@ from ...model import Ref
 from ...model.ref import looks_like_variable, variable_to_entry_name
 from ...project.location import get_current_directory, may_have_project
 from ..project import current
+from ..registry import get_display_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -405,11 +406,11 @@ def find_declared_variable(session: Session, ref: Ref) -> str | None:
 
 def _explain_stored_name(session: Session, typed: str, ref: Ref, *, is_exact: bool) -> None:
     """Say that a value goes to another name than the typed one. Renaming the entry could break a program."""
-    from ...model.shell import quote_argument
+    from .hints import get_hint_builder
 
     declarations = list_declarations(session, ref)
     if not declarations:
-        rename = f"{format_command(session, 'rename', session.store, ref)} {quote_argument(typed)}"
+        rename = get_hint_builder(session).format_exact_command(get_display_name("rename"), ref, typed)
         session.output.warning(
             f"{typed} is stored as {ref.name}, and the library, Bun and references find it only by that name; to "
             f"rename it, run `{rename}`"

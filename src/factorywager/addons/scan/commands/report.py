@@ -11,6 +11,7 @@ from ....cli.secrets.labels import label_secret
 from ....cli.secrets.naming import find_manifest, find_project
 from ....model.plurals import format_count, join_first
 from ....model.settings import FORWARDED_STORE
+from ....model.shell import quote_argument
 from ....system.files.descriptor import BLOCKED_BY_MACOS
 from ..document import append_gaps, coverage, describe_places, describe_reason
 from ..exposure import Exposure
