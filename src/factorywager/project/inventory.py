@@ -5,7 +5,7 @@ Taking it keeps no value, unlocks no protected secret, and runs no command. Stor
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, cast
 
@@ -13,6 +13,7 @@ from ..errors import CanceledError, FactoryWagerError
 from ..flow import Deadline, Flow
 from ..model import Info, Ref, Secret
 from ..model.settings import FORWARDED_STORE, Settings
+from ..operations.named_listing import list_named
 from .dotenv.lines import get_shadowed_entry_name
 from .dotenv.values import is_sample
 from .manifest.compiled import READ_ONLY_KINDS, Declaration, Manifest
@@ -83,13 +84,16 @@ class Inventory:
         distinct: for each resolver's manifest, the variables whose places differ from those in every earlier one.
     """
 
-    def __init__(self, resolver: Resolver) -> None:
+    def __init__(self, resolver: Resolver, listed: Iterable[Info] = ()) -> None:
         self.resolvers = [resolver]
         self.places: list[ValueLocation] = []
         self.distinct: dict[Manifest, list[str]] = {}
         self._seen: set[tuple[object, ...]] = set()
         self._by_variable: dict[str, dict[object, ValueLocation]] = {}
-        self._listed: dict[tuple[object, str], dict[str, Info] | None] = {}
+        listings: dict[tuple[object, str], dict[str, Info]] = {}
+        for info in listed:
+            listings.setdefault((resolver.operations.store, info.service), {})[info.name] = info
+        self._listed: dict[tuple[object, str], dict[str, Info] | None] = dict(listings)
         self._entries: dict[tuple[object, str], dict[str, _Entry | None]] = {}  # both by store and service
 
     @property
@@ -292,6 +296,8 @@ class Inventory:
         key = (operations.store, service)
         if key not in self._listed:
             try:
+                if (named := (yield from list_named(operations, service, names))) is not None:
+                    return {info.name: info for info in named if info.name in names}, {}
                 self._listed[key] = {info.name: info for info in (yield from operations.list(service))}
             except CanceledError:
                 raise
@@ -308,7 +314,12 @@ class Inventory:
 
 
 def take_inventory(
-    resolver: Resolver, names: Collection[str] | None = None, *, everywhere: bool = True, callers_first: bool = True
+    resolver: Resolver,
+    names: Collection[str] | None = None,
+    *,
+    everywhere: bool = True,
+    callers_first: bool = True,
+    listed: Iterable[Info] = (),
 ) -> Flow[Inventory]:
     """Find the places of a project's declared variables. A source that fails is listed with its error.
 
@@ -316,8 +327,9 @@ def take_inventory(
         names: only these variables.
         everywhere: whether to include the other profiles (and so the mode files) and the members of a monorepo.
         callers_first: see `Resolver.resolve_all`.
+        listed: all entries of some services in the resolver's store, if the caller has just listed them.
     """
-    inventory = Inventory(resolver)
+    inventory = Inventory(resolver, listed)
     try:
         if everywhere:
             inventory._open_others()

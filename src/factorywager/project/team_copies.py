@@ -258,16 +258,8 @@ class TeamCopies:
         return (), ()
 
     def _read_dates(self, pairs: Collection[EntryPair]) -> Flow[dict[EntryPair, CopyDates]]:
-        own: dict[Ref, datetime] = {}
-        team: dict[Ref, datetime] = {}
-        for dates, operations, services in (
-            (own, self.own, {pair.own.service for pair in pairs}),
-            (team, self.team, {pair.team.service for pair in pairs}),
-        ):
-            for service in services:
-                with suppress(FactoryWagerError):  # not every store lists its entries
-                    infos = yield from operations.list(service)
-                    dates |= {Ref(service, info.name): info.modified for info in infos if info.modified is not None}
+        own = yield from _read_modified_times(self.own, (pair.own for pair in pairs))
+        team = yield from _read_modified_times(self.team, (pair.team for pair in pairs))
         return {pair: (own.get(pair.own), team.get(pair.team)) for pair in pairs}
 
     def _describe(
@@ -309,6 +301,19 @@ def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
     for value in values.values():
         if value is not None:
             value.wipe()
+
+
+def _read_modified_times(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, datetime | None]]:
+    times: dict[Ref, datetime | None] = {}
+    for service, names in _group_by_service(refs):
+        from ..operations.named_listing import list_named
+
+        with suppress(FactoryWagerError):  # not every store lists its entries
+            infos = yield from list_named(operations, service, names)
+            if infos is None:
+                infos = yield from operations.list(service)
+            times |= {Ref(service, info.name): info.modified for info in infos}
+    return times
 
 
 def _group_by_service(refs: Iterable[Ref]) -> Iterator[tuple[str, list[str]]]:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import builtins
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cached_property
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, Final, cast
@@ -40,6 +40,7 @@ _ROUTED_METHODS: Final = (
     "set_each",
     "delete_many",
     "list_matching",
+    "list_named",
     "check_writable",
     "watch",
     "examine",
@@ -152,6 +153,11 @@ class SplitKeyring:
         if not self.is_moved(service):
             return (yield from self.keyring.list_matching(service, accepts, terms))
         return [info for info in (yield from self.vault.list(service, terms)) if accepts(info.name)]
+
+    def _list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[Any]:
+        if not self.is_moved(service):
+            return (yield from self.keyring.list_named(service, names, terms))
+        return [info for info in (yield from self.vault.list(service, terms)) if info.name in names]
 
     def _watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         if service is not None:

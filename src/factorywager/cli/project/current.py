@@ -11,7 +11,7 @@ from ...errors import FactoryWagerError, NotFoundError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...model import Secret
+    from ...model import Info, Secret
     from ...project.inventory import Inventory
     from ...project.manifest.compiled import Declaration, Manifest
     from ...project.project import Project
@@ -81,12 +81,17 @@ def find_inventory(session: Session) -> Inventory | None:
     return session.get_cached(_take_inventory)
 
 
+def make_listed_entries(_: Session) -> list[Info]:
+    """For `Session.get_cached`: the services that a command has listed, and that `find_inventory` then does not."""
+    return []
+
+
 def _take_inventory(session: Session) -> Inventory | None:
     if manifest(session) is None:
         return None
     from ...project.inventory import take_inventory
 
-    return session.run(take_inventory(resolver(session)))
+    return session.run(take_inventory(resolver(session), listed=session.get_cached(make_listed_entries)))
 
 
 def create_resolver(

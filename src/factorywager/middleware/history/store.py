@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
@@ -69,6 +69,7 @@ class HistoryStore:
         for capability, method in (
             ("list", self._list),
             ("list_matching", self._list_matching),
+            ("list_named", self._list_named),
             ("get_many", self._get_many),
             ("set_many", self._set_many),
             ("set_each", self._set_each),
@@ -95,7 +96,12 @@ class HistoryStore:
         return values
 
     def _list(self, service: str | None, terms: Terms) -> Flow[list[Info]]:
-        infos = yield from self._untyped_store.list(service, terms)
+        return (yield from self._apply_dates((yield from self._untyped_store.list(service, terms)), terms))
+
+    def _list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[list[Info]]:
+        return (yield from self._apply_dates((yield from self._untyped_store.list_named(service, names, terms)), terms))
+
+    def _apply_dates(self, infos: Sequence[Info], terms: Terms) -> Flow[list[Info]]:
         dates = yield from self._read_expiries(terms)
         infos = [info._replace(expires=_expiry(info, dates.get(Ref(info.service, info.name)))) for info in infos]
         return (yield from self._apply_backdates(infos, terms))

@@ -2,18 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from ...flow import Flow
 from ...model import Info, Ref
+from . import messages as api
 from .conversation import Conversation
-from .items import convert_timestamp, describe_items, identify_items, search_service
+from .items import convert_timestamp, describe_items, identify_items, search, search_service
 from .translate import STORE
 
 
 def list_service(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
     """List the entries of a service, or of all services, sorted by name."""
     return (yield from _describe_entries(conversation, (yield from search_service(conversation, service))))
+
+
+def list_named(conversation: Conversation, service: str, names: Iterable[str]) -> Flow[list[Info]]:
+    """List the entries with these names, with one search for each."""
+    paths = []
+    for name in names:
+        ref = Ref(service, name)
+        if conversation.connection.daemon.can_store_name(ref):
+            matches = yield from search(conversation, api.attributes(ref))
+            yield from conversation.unlock(matches.locked)
+            paths += matches.all
+    return (yield from _describe_entries(conversation, paths))
 
 
 def list_matching(conversation: Conversation, service: str, accepts: Callable[[str], bool]) -> Flow[list[Info]]:

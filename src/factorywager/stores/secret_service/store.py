@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
 from ...errors import StoreError, UnavailableError
@@ -182,6 +182,12 @@ class SecretServiceStore:
         from .listing import list_service
 
         return self._run(lambda conversation: list_service(conversation, service), terms)
+
+    def list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[Infos]:
+        """Like `list`, for the entries with these names."""
+        from .listing import list_named
+
+        return self._run(lambda conversation: list_named(conversation, service, names), terms)
 
     def list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Infos]:
         """List the entries with accepted names, faster than `list`.  If there is only one, it has no dates."""

@@ -75,6 +75,7 @@ class OverviewBuilder:
     def __init__(self, subject: OverviewScope, now: datetime) -> None:
         self.subject = subject
         self.overview = Overview(now, services=subject.services, option=subject.option)
+        self._listed: Sequence[Info] = ()  # whole services, unlike the overview's entries
         self._manifests: Mapping[Manifest, Sequence[str]] = {}  # see `Inventory.distinct`
         self._hints = subject.hints or HintBuilder(Settings.current())
         self._differing_in_team: set[Ref] = set()
@@ -135,7 +136,7 @@ class OverviewBuilder:
             every = []
             for service in services:
                 every += yield from operations.list(service)
-        selected = every
+        self._listed = selected = every
         if not everywhere:
             selected = [info for service in services for info in every if info.service == service]
         elsewhere = Counter(info.service for info in every if info.service not in services)
@@ -167,7 +168,8 @@ class OverviewBuilder:
         from .variables import add_variables
 
         is_whole = self.subject.in_project
-        with closing((yield from take_inventory(resolver, everywhere=is_whole))) as inventory:
+        listed = self._listed if resolver.operations.store is self.subject.operations.store else ()
+        with closing((yield from take_inventory(resolver, everywhere=is_whole, listed=listed))) as inventory:
             self.overview = add_variables(self.overview, inventory, is_whole=is_whole)
             self._manifests = inventory.distinct
         if self.overview.missing:

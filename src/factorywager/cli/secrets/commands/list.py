@@ -28,6 +28,7 @@ from ....model.ref import escape_text
 from ....project.location import get_current_directory, may_have_project
 from ...options import InternalOptions, flag, optional
 from ...output import STDOUT, format_sentence
+from ...project import current
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_age, format_iso, format_local
@@ -145,8 +146,6 @@ def run(session: Session, options: Options) -> Result[list[ListedSecret]]:
 def _take_inventory(session: Session) -> Inventory | None:
     if find_manifest(session) is None:
         return None
-    from ...project import current
-
     return current.find_inventory(session)
 
 
@@ -224,6 +223,7 @@ def _list_rows(session: Session, options: Options, services: Sequence[str | None
     for service in services:
         seen = {info.name for info in infos}
         found = session.run(session.operations.list(service))
+        session.get_cached(current.make_listed_entries).extend(found)
         infos += [info for info in found if _matches_pattern(session, info, options) and info.name not in seen]
     rows = _read_rows(session, infos) if options.show else [_Row(info, None) for info in infos]
     if options.all_writers:
@@ -246,7 +246,6 @@ def _read_rotation_statuses(session: Session, infos: list[Info]) -> Mapping[Ref,
     if not infos or not (has_project or has_rotations):
         return {}
     from ....project.rotation_status import read_rotation_statuses
-    from ...project import current
 
     operations = session.operations.internally("rotations")
     operations.interactive = False
