@@ -62,8 +62,7 @@ class Bench(CaseSet):
         self._add_vaults()
         if any(map(self.accepts, scaling.GROUPS)):
             self.add(*scaling.cases(self.stack))
-        if any(map(self.accepts, teams.GROUPS)):
-            self.add(*teams.cases(self.stack))
+        self.add(*teams.cases(self.stack, self.accepts))
         if any(map(self.accepts, brokering.GROUPS)):
             self.add(*brokering.cases(self.stack))
         if any(map(self.accepts, remote.GROUPS)):

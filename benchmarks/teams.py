@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -60,14 +60,14 @@ def _list_goals() -> Iterator[Goal]:
 
 
 GOALS: Final = tuple(_list_goals())
-GROUPS: Final = tuple(_format_group(store, size) for store in STORES for size in (SMALL, LARGE))
 
 
-def cases(stack: ExitStack) -> Iterator[Case]:
-    """Whole processes, each project with a user and a store of its own."""
+def cases(stack: ExitStack, accepts: Callable[[str], bool]) -> Iterator[Case]:
+    """Whole processes for the accepted groups, each with a user and a store of its own."""
     for store in STORES:
         for size in (SMALL, LARGE):
-            yield from _make_cases(stack, store, size)
+            if accepts(_format_group(store, size)):
+                yield from _make_cases(stack, store, size)
 
 
 def _make_cases(stack: ExitStack, store: str, size: int) -> Iterator[Case]:
