@@ -71,10 +71,10 @@ class TeamCopyUpdater:
         pair = self._copies.find_pair(ref, in_team=not self.in_team)
         if pair is None or self._session.run(self._command_store.exists(self._split(pair)[0])):
             return None
-        return self._format_delete_command(pair, in_team=not self.in_team)
-
-    def _format_delete_command(self, pair: EntryPair, *, in_team: bool) -> str:
         changed = self._session.run(self._copies.find_changes([pair]))[pair]
+        return self._format_delete_command(pair, changed, in_team=not self.in_team)
+
+    def _format_delete_command(self, pair: EntryPair, changed: ChangedSide, *, in_team: bool) -> str:
         is_copy = changed in ("neither", "own" if in_team else "team")
         return self._copies.format_delete_command(pair, in_team=in_team, is_copy=is_copy)
 
@@ -156,7 +156,7 @@ class TeamCopyUpdater:
         has = f"{place} {'would keep' if self._session.dry_run else 'still has'}"
         commit = "" if in_team else " and commit the file"
         if deleted:
-            command = self._format_delete_command(pair, in_team=not in_team)
+            command = self._format_delete_command(pair, changed, in_team=not in_team)
             is_undo = self._session.command in ("import", "migrate")  # then the dotenv file has the value again
             use = "" if is_undo else ", so `fw run` will still use it"
             return f"{has} {pair.name}{use}; to delete it there, run {command}{commit}"
