@@ -95,9 +95,7 @@ class Resolver:
         self._environment = environment
         self._timeout = timeout
         self.settings = settings or Settings.current()
-        self.is_nested = (
-            DELIVERED_VARIABLE in environment or HOOK_STATE in environment
-        )  # whether `fw` may have set variables
+        self.is_nested = DELIVERED_VARIABLE in environment or HOOK_STATE in environment  # `fw` may have set variables
         self._sources = ProjectSources(project, operations, environment, ask, allowed, settings, leases)
 
     @cached_property
@@ -575,11 +573,8 @@ def _warn_of_op_reference(outcome: ValueOutcome, value: Secret) -> None:
             return
     from ..model.op_references import describe_unresolved
 
-    warn(
-        f"{describe_unresolved([outcome.name], outcome.source)}; store the value with `fw set {outcome.name}`, or use "
-        f"`op run`",
-        BestPracticeWarning,
-    )
+    problem = describe_unresolved([outcome.name], outcome.source)
+    warn(f"{problem}; store the value with `fw set {outcome.name}`, or use `op run`", BestPracticeWarning)
 
 
 def _has_reference(value: Secret) -> bool:
