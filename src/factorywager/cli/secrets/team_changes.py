@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final
 
@@ -66,13 +66,16 @@ class TeamCopyUpdater:
         pair = self._copies.find_pair(ref, in_team=self.in_team)
         return None if pair is None else self._split(pair)[1]
 
-    def format_delete_command(self, ref: Ref) -> str | None:
-        """The command that deletes an entry of the other store, if the command's store no longer has its copy."""
-        pair = self._copies.find_pair(ref, in_team=not self.in_team)
-        if pair is None or self._session.run(self._command_store.exists(self._split(pair)[0])):
-            return None
-        changed = self._session.run(self._copies.find_changes([pair]))[pair]
-        return self._format_delete_command(pair, changed, in_team=not self.in_team)
+    def format_delete_commands(self, refs: Iterable[Ref]) -> dict[Ref, str]:
+        """The commands that delete entries of the other store, for those whose copy the command's store has lost."""
+        session = self._session
+        in_team = not self.in_team
+        found = (self._copies.find_pair(ref, in_team=in_team) for ref in refs)
+        pairs = [pair for pair in found if pair and not session.run(self._command_store.exists(self._split(pair)[0]))]
+        return {
+            self._split(pair)[1]: self._format_delete_command(pair, changed, in_team=in_team)
+            for pair, changed in session.run(self._copies.find_changes(pairs)).items()
+        }
 
     def _format_delete_command(self, pair: EntryPair, changed: ChangedSide, *, in_team: bool) -> str:
         is_copy = changed in ("neither", "own" if in_team else "team")
