@@ -111,7 +111,7 @@ def test_every_copy_is_named_and_follows_in_its_own_form(server: Postgres, capfd
     assert "staging also contains the old value, for host staging.example.com; if that is the same server" in said
     assert (
         "com.example.else/database also contains the old value and will not be updated; "
-        "update it with `fw secret edit --service" in said
+        "update it with `fw secret edit database --service com.example.else`" in said
     )
     assert main([*line, *(word for name in copies for word in ("--also", name))]) == 0
     password = json.loads(stored(ref))["password"]

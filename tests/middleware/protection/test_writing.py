@@ -158,7 +158,7 @@ def test_a_team_file_gets_no_protected_value(shop: Shop) -> None:
     shop("team", "init", "alice")
     failed = shop("vault", "restore", "saved", "--key", "key", "--store", "team", status=4)
     assert "--store vault" in failed.err
-    assert "fw protect --undo" in shop("rename", "STRIPE_KEY", "--to-store", "team", "--yes", status=2).err
+    assert "fw protect STRIPE_KEY --undo" in shop("rename", "STRIPE_KEY", "--to-store", "team", "--yes", status=2).err
     names = [each["name"] for each in json.loads(shop("list", "--store", "team", "--json").out)]
     assert (names, shop.reveal()) == (["plain"], FIRST)
 
