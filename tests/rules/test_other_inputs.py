@@ -31,6 +31,21 @@ def test_a_pipe_sets_up_a_project_of_its_own(ann):
     assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
 
 
+def test_an_exporter_that_prints_nothing_fails_the_import(ann):
+    write_project(ann, ann.home / "shop", {"README": ""})
+    assert ann.fw("import -", "\n").status == 3
+
+
+def test_an_export_is_imported_without_its_record(ann):
+    import_shop(ann)
+    exported = ann.do("export --secrets")
+    assert "FACTORYWAGER_" in exported
+    write_project(ann, ann.home / "blog", {"README": ""})
+    ann.do("import -", exported)
+    assert "FACTORYWAGER_" not in (ann.directory / "factorywager.toml").read_text()
+    assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+
+
 @each_loader
 def test_a_pipe_adds_to_an_imported_project(ann, loader):
     import_shop(ann, loader)
@@ -88,6 +103,9 @@ def test_a_team_key_comes_from_a_pipe_or_a_link(ann):
     done = job.start("bash", "-c", "FACTORYWAGER_TEAM_IDENTITY_FILE=<(true) fw team list")
     assert done.status == 2
     assert "empty pipe" in done.err
+    job.shell("rm -r ~/.local")  # with the key of this user
+    nested = job.start("bash", "-c", "FACTORYWAGER_TEAM_IDENTITY_FILE=~/link fw run -- fw team list")
+    assert "`fw run` does not pass it on" in nested.err
 
 
 def test_a_vaults_passphrase_comes_from_a_pipe(ann):
@@ -98,3 +116,7 @@ def test_a_vaults_passphrase_comes_from_a_pipe(ann):
     assert "passphrase" in wrong.err
     assert "pipe" not in wrong.err
     assert ann.shell(f"{fw.format('battery')} get token").strip() == NEW
+    backup = "store backup folder --to k.pub --install-timer cron --dry-run"
+    ann.shell("ssh-keygen -qt ed25519 -N '' -f k")
+    timer = ann.start("bash", "-c", f"{fw.format('battery')} {backup}")
+    assert "a timer cannot enter" in timer.err

@@ -7,6 +7,7 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from ..errors import UnavailableError
+from ..system.files.key_files import is_descriptor_path
 from ..system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
 from .results import Result
 from .vault import current as current_vault
@@ -96,10 +97,11 @@ def _format_bootstrap_command(path: str) -> str:
 
 def warn_if_passphrase_needed(session: Session) -> None:
     """Warn that the timer could not open the vault, because no user sees the errors of the timer itself."""
-    if session.store != "vault" or session.settings.vault_passphrase_file:
+    file = session.settings.vault_passphrase_file
+    if session.store != "vault" or (file and not is_descriptor_path(file)):
         return
     if session.run(current_vault.vault(session).status()).mode == "passphrase":
         session.output.warning(
-            "a timer cannot enter the vault's passphrase; set FACTORYWAGER_VAULT_PASSPHRASE_FILE and install the "
-            "timer again"
+            "a timer cannot enter the vault's passphrase; set FACTORYWAGER_VAULT_PASSPHRASE_FILE to a file, and "
+            "install the timer again"
         )

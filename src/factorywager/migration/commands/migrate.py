@@ -30,7 +30,7 @@ from ...cli.secrets.reference_warnings import warn_of_shared_entries
 from ...cli.session import Session
 from ...cli.terminal import progress as line
 from ...cli.terminal.secret_input import read_password
-from ...errors import ArgumentValueError
+from ...errors import ArgumentValueError, NotFoundError
 from ...flow import Deadline
 from ...model import Ref, standard_names
 from ...model.paths import get_current_directory
@@ -413,6 +413,8 @@ def _read_sources(session: Session, options: Options) -> list[ValueFile]:
         for number, file in enumerate(options.files or (".env",)):
             password = partial(read_password, session)
             source = session.run(value_files.read_value_file(file, options.format, deadline, password, options.column))
+            if session.command == "import" and source.path is None and not source.raw.strip():
+                raise NotFoundError(f"{source.given_path} is empty", hint="check the command that writes to it")
             found.setdefault(
                 source.path or str(number), _decrypt(session, options, source) if source.is_encrypted else source
             )

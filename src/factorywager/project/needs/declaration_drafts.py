@@ -21,6 +21,7 @@ from ...model import Ref
 from ...model.dangerous_variables import is_dangerous
 from ...model.ref import is_reserved, variable_to_entry_name
 from ...model.reference import is_reference, parse
+from ...model.settings import DELIVERED_VARIABLE
 from ...model.standard_names import name_for_variable
 from ..dotenv.file_names import parse_profile
 from ..folder_services import find_folder_service
@@ -48,10 +49,11 @@ def list_dotenv_sources(prefix: str = "") -> dict[str, str]:
 
 
 def is_declarable(name: str) -> bool:
-    """Whether a manifest can declare a variable of this name; dotenvx and sops keep data of their own in such files."""
+    """Whether a manifest can declare a variable of this name; dotenvx, sops and `export` add data of their own."""
     return (
         VARIABLE_NAME.fullmatch(name) is not None
         and not name.startswith(("DOTENV_", "sops_"))
+        and name != DELIVERED_VARIABLE
         and not may_be_secret(name)
     )
 

@@ -22,6 +22,7 @@ from ...flow.abandoned_calls import run_after_abandoned_calls
 from ...model import Ref, Secret
 from ...model.locked import LockedBuffer
 from ...model.ref import TEAM_KEYS_SERVICE, format_ref_arguments
+from ...model.settings import DELIVERED_VARIABLE, TEAM_IDENTITY_FILE
 from ..store import PLAIN, Store, Terms
 from . import storage
 from .file import (
@@ -241,11 +242,12 @@ class TeamAccess:
             yield from store.set(IDENTITY_REF, generate(), terms, PLAIN)
             key = yield from store.get(IDENTITY_REF, terms)
         if key is None:
-            raise NotFoundError(
-                "you do not have a team key yet",
-                hint="run `fw team key` to create one, then ask a member to add you with `fw team add`",
-                store=STORE,
-            )
+            hint = "run `fw team key` to create one, then ask a member to add you with `fw team add`"
+            if DELIVERED_VARIABLE in os.environ:
+                hint = (
+                    f"set {TEAM_IDENTITY_FILE.variable} for this command too: `fw run` does not pass it on; or {hint}"
+                )
+            raise NotFoundError("you do not have a team key yet", hint=hint, store=STORE)
         return read_team_identities(key, f"the secret {IDENTITY_REF} in the {store.name} store", may_prompt=False)
 
     def locate_record_key(self, ref: Ref, terms: Terms) -> Flow[tuple[Store, Ref]]:
