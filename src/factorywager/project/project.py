@@ -60,6 +60,11 @@ class Project(NamedTuple):
                 hint=f"run the command on {self.branch}, or merge {self.branch} into this branch first",
             )
 
+    def list_member_folders(self) -> list[str]:
+        """The folders of the apps below this one that exist: a sparse checkout lacks some."""
+        below = os.path.join(self.directory, "")
+        return [folder for folder in self.manifest.members if folder.startswith(below) and os.path.isdir(folder)]
+
     def locate_source_file(self, source: str) -> str | None:
         """The file that a source reads, absolute; ``None`` if it reads none."""
         keys = self.manifest.sources[source]

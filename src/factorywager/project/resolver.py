@@ -14,7 +14,6 @@ deadline. Only a store gets a second query, which looks for the missing values u
 
 from __future__ import annotations
 
-import os
 import re
 from collections import ChainMap
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -164,20 +163,15 @@ class Resolver:
         return other
 
     def open_members(self) -> Iterator[Resolver]:
-        """Resolvers for the imported apps below this project's folder; the caller closes each.
-
-        A folder without its manifest is left out: a sparse checkout lacks some.
-        """
-        below = os.path.join(self.project.directory, "")
-        for folder in self.manifest.members:
-            if folder.startswith(below) and os.path.isdir(folder):
-                try:
-                    member = self.open_directory(folder, None)
-                except ArgumentValueError as error:  # its locations are relative to the app's folder
-                    error.message = f"{format_path(folder)}: {error.message}"
-                    raise
-                if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
-                    yield member
+        """Resolvers for the imported apps below this project's folder that have a manifest; the caller closes each."""
+        for folder in self.project.list_member_folders():
+            try:
+                member = self.open_directory(folder, None)
+            except ArgumentValueError as error:  # its locations are relative to the app's folder
+                error.message = f"{format_path(folder)}: {error.message}"
+                raise
+            if any(table.directory == identify_path(folder) for table in member.manifest.dotenvs):
+                yield member
 
     def is_inherited(self, name: str) -> bool:
         """Whether a variable may only come from the environment; see `BrokeredResolver`."""
