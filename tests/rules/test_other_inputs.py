@@ -116,7 +116,7 @@ def test_a_vaults_passphrase_comes_from_a_pipe(ann):
     assert "passphrase" in wrong.err
     assert "pipe" not in wrong.err
     assert ann.shell(f"{fw.format('battery')} get token").strip() == NEW
-    backup = "store backup folder --to k.pub --install-timer cron --dry-run"
+    backup = "store backup folder/ --to k.pub --install-timer cron --dry-run"
     ann.shell("ssh-keygen -qt ed25519 -N '' -f k")
     timer = ann.start("bash", "-c", f"{fw.format('battery')} {backup}")
     assert "a timer cannot enter" in timer.err
