@@ -29,6 +29,7 @@ MOUNT = "    volumes: ['.:/app']\n"
 BUILD = "services:\n  app:\n    build: .\n"
 STAGES = "FROM node AS build\nWORKDIR /app\nCOPY . .\nFROM node\n"
 UNIT = "[Service]\nExecStart=/usr/bin/node app.js\n"
+QUADLET = "[Container]\nImage=app\nEnvironmentFile="
 PROGRAM = "[program:app]\ncommand=node app.js\n"
 JETBRAINS = '<component><configuration name="app" type="{}"><method v="2" /></configuration></component>'
 
@@ -74,6 +75,9 @@ BROKEN = {
     "JetBrains": ({".run/app.run.xml": JETBRAINS.format("NodeJSConfigurationType")}, "app.run.xml: an app", False),
     "systemd": ({"deploy/shop.service": f"{UNIT}EnvironmentFile=-%h/shop/.env"}, "shop.service: the systemd", True),
     "systemd and a loader": ({"shop.service": UNIT}, "shop.service: the systemd", False),
+    "Zed": ({".zed/debug.json": '[{"envFile": "$ZED_WORKTREE_ROOT/.env",},]'}, "debug.json: an app that", True),
+    "Zed's program": ({".zed/debug.json": '[{"program": "app.js"}]'}, "debug.json: an app that the editor", False),
+    "Quadlet": ({"deploy/a.container": f"{QUADLET}%h/shop/.env"}, "a.container: the Quadlet", True),
     "Supervisor": ({"supervisord.conf": PROGRAM}, "supervisord.conf: Supervisor", False),
     "pm2": ({"ecosystem.config.js": "", "README.md": "pm2 start app.js"}, "README.md, ecosystem.config.js: pm2", False),
     "foreman": ({"lib/a.rake": "sh 'foreman export runit /etc/service'"}, "exported from the Procfile", False),
@@ -115,6 +119,10 @@ WORKING = {
     "JetBrains attaches": {".idea/workspace.xml": JETBRAINS.format("ChromiumRemoteDebugType")},
     "unit with fw": {"a.service": "[Service]\nEnvironmentFile=.env\nExecStart=%h/bin/fw run -- node app.js"},
     "the server's file": {"a.service": f"{UNIT}EnvironmentFile=/etc/shop/.env"},
+    "the server's --env-file": {"a.service": "[Service]\nExecStart=node --env-file=/etc/shop/.env a.js"},
+    "Podman's secret": {"a.container": f"{QUADLET}.env\nSecret=token,type=env,target=API_TOKEN"},
+    "another container": {"a.container": f"{QUADLET}/etc/db/.env\nVolume=data:/data"},
+    "Zed attaches": {".zed/debug.json": '[{"request": "attach", "program": "app.js"}, 1]'},
     "Supervisor in an image": {"supervisord.conf": PROGRAM, "Dockerfile": "CMD supervisord"},
     "pm2 in front": {"ecosystem.config.js": "", "package.json": package("dotenv", a="pm2 start --no-daemon")},
     "no loader": {"package.json": "{}", "app.js": "", "compose.yaml": SERVICE + MOUNT, "Dockerfile": "COPY . ."},
@@ -125,6 +133,38 @@ WORKING = {
 @pytest.mark.parametrize("files", WORKING.values(), ids=WORKING)
 def test_a_way_that_works_gets_none(files: dict[str, str]) -> None:
     assert list_start_warnings({**APP, **files}) == []
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "/usr/bin/node --env-file=.env a.js",
+        "/usr/bin/node --env-file=%h/shop/.env a.js",
+        "/usr/bin/node -r dotenv/config a.js",
+        "%h/shop/.venv/bin/dotenv run python a.py",
+        "/bin/sh -c '. ./.env; exec ./app'",
+        "/usr/bin/podman run --env-file .env app",
+    ],
+)
+@pytest.mark.parametrize("is_installed", [False, True])
+def test_a_unit_whose_command_is_the_only_loader(
+    command: str, is_installed: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HOME", str(Path.cwd().parent))
+    monkeypatch.delenv("XDG_CONFIG_HOME", raising=False)
+    path = "../.config/systemd/user/a.service" if is_installed else "deploy/a.service"
+    unit = f"[Service]\nWorkingDirectory=%h/shop\nExecStart={command}\n"
+    [warning] = list_start_warnings({path: unit}, is_repeat=True)
+    assert ("a.service: the systemd service" in warning, "-e API_TOKEN" in warning) == (True, "podman" in command)
+    assert list_start_warnings({path: unit.replace("ExecStart=", "ExecStart=/bin/fw run -- ")}) == []
+
+
+def test_an_installed_quadlet_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(Path.cwd().parent))
+    units = {"a.container": f"{QUADLET}{Path.cwd()}/.env", "b.container": f"{QUADLET}/srv/other/.env"}
+    write_files(Path.cwd().parent / "containers/systemd", units)
+    [warning] = list_start_warnings({})
+    assert ("a.container: the Quadlet" in warning, "b.container" in warning) == (True, False)
 
 
 def test_a_mount_of_a_monorepo_has_the_files_of_its_apps() -> None:

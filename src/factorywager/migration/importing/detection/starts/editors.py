@@ -36,10 +36,9 @@ def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]
     """The starts in one file, if it is VS Code's launch file or describes a dev container."""
     folder, name = os.path.split(path)
     if name == "launch.json":
-        configurations = _read_json(tree, path).get("configurations")
-        for configuration in configurations if isinstance(configurations, list) else ():
-            if isinstance(configuration, dict):
-                yield from _find_launch_starts(tree, path, configuration)
+        document = _read_json(tree, path)
+        for configuration in _list_objects(document.get("configurations") if isinstance(document, dict) else None):
+            yield from _find_launch_starts(tree, path, folder.removesuffix(f"{os.sep}.vscode"), configuration)
     elif name in ("devcontainer.json", ".devcontainer.json"):
         text = json.dumps(_read_json(tree, path))
         if "FACTORYWAGER_SOCKET" not in text:
@@ -65,12 +64,20 @@ def find_jetbrains_starts(tree: RepositoryTree, project: str) -> Iterator[Broken
                 yield BrokenStart(_EDITOR, path, list_files_below(tree, project), needs_loader=True)
 
 
-def _find_launch_starts(tree: RepositoryTree, path: str, configuration: Mapping[str, Any]) -> Iterator[BrokenStart]:
+def find_zed_starts(tree: RepositoryTree, project: str) -> Iterator[BrokenStart]:
+    """The debug configurations of one project, whose keys are those of VS Code.  The walk skips their folder."""
+    path = os.path.join(project, ".zed", "debug.json")
+    for configuration in _list_objects(_read_json(tree, path)):
+        yield from _find_launch_starts(tree, path, project, configuration)
+
+
+def _find_launch_starts(
+    tree: RepositoryTree, path: str, workspace: str, configuration: Mapping[str, Any]
+) -> Iterator[BrokenStart]:
     kind = str(configuration.get("type"))
     is_attached = configuration.get("request") == "attach"
     if is_attached or _NOT_THE_APP.search(kind) or _RUNS_FW.search(json.dumps(configuration)):
         return
-    workspace = os.path.dirname(path).removesuffix(f"{os.sep}.vscode")
     words = ENV_FILE_OPTION.findall(json.dumps(configuration))
     if "envFile" in configuration:
         words += re.findall(r'"([^"]+)"', json.dumps(configuration["envFile"]))
@@ -82,9 +89,12 @@ def _find_launch_starts(tree: RepositoryTree, path: str, configuration: Mapping[
             yield BrokenStart(_EDITOR, path, join_paths(workspace, [".env"]))
 
 
-def _read_json(tree: RepositoryTree, path: str) -> dict[str, Any]:
+def _list_objects(array: object) -> list[dict[str, Any]]:
+    return [each for each in array if isinstance(each, dict)] if isinstance(array, list) else []
+
+
+def _read_json(tree: RepositoryTree, path: str) -> object:
     try:
-        document = json.loads(blank_comments(tree.read_text(path)))
+        return json.loads(blank_comments(tree.read_text(path)))
     except (ValueError, RecursionError):  # the editor cannot use it either
-        return {}
-    return document if isinstance(document, dict) else {}
+        return None

@@ -9,7 +9,7 @@ from typing import Final
 from ..tree import LoaderUse, RepositoryTree, is_template, join_paths
 from .commands import DOCKER_ADVICE, find_command_starts
 from .compose import ComposeService, find_service_starts, list_services, locate_build
-from .editors import find_editor_starts, find_jetbrains_starts
+from .editors import find_editor_starts, find_jetbrains_starts, find_zed_starts
 from .images import is_dockerfile, list_copied_files
 from .record import BrokenStart
 from .servers import find_installed_starts, find_php_starts, find_server_starts
@@ -28,6 +28,7 @@ def find_broken_starts(tree: RepositoryTree, uses: Iterable[LoaderUse]) -> list[
         starts += find_editor_starts(tree, path)
     for project in dict.fromkeys([tree.top, *map(os.path.dirname, tree.dotenv_files)]):
         starts += find_jetbrains_starts(tree, project)
+        starts += find_zed_starts(tree, project)
     with_docker_run = {file for start in starts if start.text.endswith(DOCKER_ADVICE) for file in start.paths}
     for start in _find_image_starts(tree, paths, services):
         starts.append(start._replace(paths=[file for file in start.paths if file not in with_docker_run]))

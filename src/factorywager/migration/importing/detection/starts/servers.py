@@ -1,4 +1,4 @@
-"""Find the servers that start the app by themselves: systemd, Supervisor, pm2 and PHP's."""
+"""Find the servers that start the app by themselves: systemd, Quadlet, Supervisor, pm2 and PHP's."""
 
 from __future__ import annotations
 
@@ -10,17 +10,24 @@ from typing import Final
 
 from .....model.home import user_home
 from .....model.paths import identify_path, make_relative_path
+from ..commands import ENV_FILE_OPTION, find_command_uses, is_docker_command
 from ..tree import LoaderUse, RepositoryTree, join_paths
-from .commands import PM2, PM2_IN_FOREGROUND
+from .commands import DOCKER_ADVICE, PM2, PM2_IN_FOREGROUND
 from .images import is_dockerfile
 from .record import BrokenStart, list_project_files
 
 _SYSTEM_UNITS: Final = "/etc/systemd/system"
+_SYSTEM_QUADLETS: Final = "/etc/containers/systemd"
 _RUNS_FW: Final = re.compile(r"(?<![\w.-])(?:fw|factorywager) +run\b")
 
 _SYSTEMD: Final = (
     "the systemd service will not get {names} from {file}; put `{run} --` before its ExecStart= command, with the "
     "full path of fw, and set WorkingDirectory= to the project"
+)
+_SYSTEMD_DOCKER: Final = "the systemd service's container will not get {names} from {file}; " + DOCKER_ADVICE
+_QUADLET: Final = (
+    "the Quadlet container will not get {names} from {file}; give each one to Podman as in "
+    "`{run} --only {name} -- podman secret create --env {name} {name}`, and add `Secret={name},type=env`"
 )
 _SUPERVISOR: Final = (
     "Supervisor's programs will not get {names} from {file}; put `{run} --` before each `command`, and set "
@@ -41,11 +48,20 @@ def is_unit_file(name: str) -> bool:
     return re.search(r"\.service(?:\.(?:in|j2|example|sample|template|tmpl|tpl|dist))?$", name) is not None
 
 
+def is_quadlet_file(name: str) -> bool:
+    """Whether a file is a container unit of Podman, or a template for one."""
+    return is_unit_file(name.replace(".container", ".service")) and ".container" in name
+
+
 def find_server_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
     """The starts in one file of the repository, if it configures a process manager."""
     name = os.path.basename(path)
     if is_unit_file(name):
         yield from _find_unit_starts(tree, path)
+    elif is_quadlet_file(name):
+        text = tree.read_text(path)
+        files = [file for written in _list_quadlet_files(text) for file in _match_unit_path(tree, path, written)]
+        yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
     elif re.fullmatch(r"(?:ecosystem|pm2)(?:\.\w+)*\.(?:[cm]?js|json|ya?ml)", name):
         folder = tree.find_project(os.path.dirname(path))
         launchers = (tree.read_text(each) for each in join_paths(folder, ["package.json", "Dockerfile", "Procfile"]))
@@ -66,11 +82,20 @@ def find_installed_starts(tree: RepositoryTree) -> Iterator[BrokenStart]:
                 text = tree.read_text(path)
                 if _is_served(text):
                     continue
-                if files := _find_same_files(tree, _read_setting(text, "EnvironmentFile")):
-                    yield BrokenStart(_SYSTEMD, path, files, is_repeated=True)
+                working = _read_setting(text, "WorkingDirectory")
+                named = [os.path.join(*working[-1:], each) for each in _list_unit_files(text)]
+                named += _list_loaded_files(tree, path, text, working[-1:])
+                if files := _find_same_files(tree, named):
+                    yield BrokenStart(_choose_advice(text), path, files, is_repeated=True)
                     continue
-                beside = (os.path.join(each, ".env") for each in _read_setting(text, "WorkingDirectory"))
+                beside = (os.path.join(each, ".env") for each in working)
                 yield BrokenStart(_SYSTEMD, path, _find_same_files(tree, beside), needs_loader=True, is_repeated=True)
+    for folder in (os.path.join(config, "containers", "systemd"), _SYSTEM_QUADLETS):
+        with suppress(OSError):
+            for path in join_paths(folder, sorted(filter(is_quadlet_file, os.listdir(folder)))):
+                text = tree.read_text(path)
+                files = _find_same_files(tree, join_paths(folder, _list_quadlet_files(text)))
+                yield BrokenStart(_QUADLET, path, files, _list_quadlet_variables(text), is_repeated=True)
 
 
 def find_php_starts(tree: RepositoryTree, uses: Iterable[LoaderUse]) -> Iterator[BrokenStart]:
@@ -87,20 +112,56 @@ def _is_php(use: LoaderUse) -> bool:
 
 
 def _find_unit_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]:
-    """A unit in the repository names the folder of an installation, so only the end of its paths can be compared."""
     text = tree.read_text(path)
     if "[Service]" not in text or _is_served(text):
         return
-    named = _read_setting(text, "EnvironmentFile")
+    working = _read_setting(text, "WorkingDirectory")[-1:]
+    named = [os.path.join(*working, each) for each in _list_unit_files(text)]
+    named = named or _list_loaded_files(tree, path, text, working or [os.sep])
     if not named:
         yield BrokenStart(_SYSTEMD, path, list_project_files(tree, path), needs_loader=True)
     for written in named:
-        if written.startswith("/etc/"):  # a file of the server, and not of a checkout
-            continue
-        candidates = [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, tree.top))]
-        project = tree.find_project(os.path.dirname(path))
-        candidates += [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, project))]
-        yield BrokenStart(_SYSTEMD, path, sorted(candidates, key=len)[-1:], is_repeated=True)
+        yield BrokenStart(_choose_advice(text), path, _match_unit_path(tree, path, written), is_repeated=True)
+
+
+def _match_unit_path(tree: RepositoryTree, unit: str, written: str) -> list[str]:
+    """A unit in the repository names the folder of an installation, so only the end of its paths can be compared."""
+    if written.startswith("/etc/"):  # a file of the server, and not of a checkout
+        return []
+    candidates = [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, tree.top))]
+    project = tree.find_project(os.path.dirname(unit))
+    candidates += [file for file in tree.dotenv_files if f"/{written}".endswith(_format_tail(file, project))]
+    return sorted(candidates, key=len)[-1:]
+
+
+def _list_unit_files(unit: str) -> list[str]:
+    """The files that a unit names for its environment, as they are written."""
+    commands = _read_setting(unit, "ExecStart")
+    return [*_read_setting(unit, "EnvironmentFile"), *ENV_FILE_OPTION.findall(" ".join(commands))]
+
+
+def _list_loaded_files(tree: RepositoryTree, path: str, unit: str, folders: list[str]) -> list[str]:
+    """The files of the loaders in a unit's command, such as ``dotenv run``, if it runs in one of these folders."""
+    commands = _read_setting(unit, "ExecStart") if folders else []
+    return [file for line in commands for use in find_command_uses(tree, path, line, folders) for file in use.paths]
+
+
+def _choose_advice(unit: str) -> str:
+    command, option, _ = " ".join(_read_setting(unit, "ExecStart")).partition("--env-file")
+    return _SYSTEMD_DOCKER if option and is_docker_command(command) else _SYSTEMD
+
+
+def _list_quadlet_files(unit: str) -> list[str]:
+    """The files that a Quadlet container gets its environment from, or mounts."""
+    mounted = [volume.partition(":")[0] for volume in _read_setting(unit, "Volume")]
+    options = ENV_FILE_OPTION.findall(" ".join(_read_setting(unit, "PodmanArgs")))
+    return [*_read_setting(unit, "EnvironmentFile"), *mounted, *options]
+
+
+def _list_quadlet_variables(unit: str) -> list[str]:
+    """The variables that a Quadlet container gets from Podman's secrets."""
+    secrets = [secret for secret in _read_setting(unit, "Secret") if "type=env" in secret]
+    return [secret.rpartition("target=")[2].partition(",")[0] for secret in secrets]
 
 
 def _format_tail(file: str, folder: str) -> str:
