@@ -256,7 +256,8 @@ def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, s
 )
 def test_what_reads_the_file_beside_a_loader_is_named(tmp_path: Path, name: str, text: str) -> None:
     assert find_loaders(tmp_path, {"bun.lock": "", name: text}) == "bun"
-    assert RepositorySurvey(str(tmp_path)).find_mentions(str(tmp_path / ".env")) == [(str(tmp_path / name), 1)]
+    [mention] = RepositorySurvey(str(tmp_path)).find_mentions(str(tmp_path / ".env"))
+    assert (mention.path, mention.line) == (str(tmp_path / name), 1)
 
 
 @pytest.mark.parametrize(

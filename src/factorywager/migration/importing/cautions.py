@@ -17,6 +17,7 @@ from ...project.dotenv.forms import SHELL_WINS, list_needing_preload
 from ...project.dotenv.layout import DotenvFile, DotenvLayout
 from ...project.dotenv.loaders import LOADERS, RUNNERS, TURBO, UNKNOWN
 from ...project.location import is_within
+from .detection.bare_exports import selects_nothing
 from .reading import DOCKER_LOADER
 from .start_warnings import describe_broken_starts, describe_compose_defaults, list_moved_secrets
 
@@ -111,7 +112,16 @@ def list_reader_warnings(
                     f"{title} ({format_path(reader.evidence)}) does not get {join_names(names)} from "
                     f"{format_path(file.path)}; run `fw import` to update the file"
                 )
-        if mentions := survey.find_text_readers(file.path, has_references=bool(references)):
+        exports = [each for each in survey.find_exports(file.path) if _is_bare_export(layout, file, each)]
+        if exports:
+            warnings.append(
+                f"{describe_mentions(exports)} `export $(…)` on {format_path(file.path)}, and without the moved "
+                "secrets that is a bare `export`, which prints every secret under `fw run`; remove it, or write "
+                "`export PATH $(…)`"
+            )
+        named = {(each.path, each.line) for each in exports}
+        mentions = survey.find_text_readers(file.path, has_references=bool(references))
+        if mentions := [each for each in mentions if (each.path, each.line) not in named]:
             warnings.append(
                 f"{describe_mentions(mentions)} {format_path(file.path)} directly, and will not find the moved secrets "
                 f"in it; read them from the environment under `fw run`, and change them with `fw set`"
@@ -150,6 +160,11 @@ def describe_mentions(mentions: Iterable[DotenvMention]) -> str:
 def join_names(names: Iterable[str]) -> str:
     """Names for a sentence, each once: all of them if they are few, else the first ones and a count."""
     return join_first(list(dict.fromkeys(names)), _MAX_NAMES)
+
+
+def _is_bare_export(layout: DotenvLayout, file: DotenvFile, export: DotenvMention) -> bool:
+    files = [file, *filter(None, map(layout.read_file, export.other_files))]
+    return selects_nothing(export.pipeline, "\n".join(each.text for each in files))
 
 
 def _list_names(file: DotenvFile, form: str) -> list[str]:

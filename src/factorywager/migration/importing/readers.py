@@ -138,10 +138,13 @@ class RepositorySurvey:
         mentions = self.find_mentions(path)
         return [each for each in mentions if is_text_reader(self._tree, each, has_references=has_references)]
 
+    def find_exports(self, path: str) -> list[DotenvMention]:
+        """The lines that pass this file, or a part of it, to the shell's ``export``."""
+        return [each for each in self._list_all_mentions(path) if each.pipeline]
+
     def find_mentions(self, path: str) -> list[DotenvMention]:
         """The places that use a file of any name, and that no known loader explains."""
-        names = self._list_names(path)
-        found = [each for name in sorted(names) for each in self._search_mentions(name).get(name, ())]
+        found = [each for each in self._list_all_mentions(path) if not each.pipeline]
         named = {each.path for each in found}
         unknown = [use.evidence for use in self._find_uses(path) if use.loader == UNKNOWN and use.evidence not in named]
         return sorted({*found, *map(DotenvMention, unknown)})
@@ -182,6 +185,9 @@ class RepositorySurvey:
     @cached_property
     def _mentions(self) -> Mapping[str, Sequence[DotenvMention]]:
         return find_mentions(self._tree, self.files, self._files_with_loaders)
+
+    def _list_all_mentions(self, path: str) -> list[DotenvMention]:
+        return [each for name in sorted(self._list_names(path)) for each in self._search_mentions(name).get(name, ())]
 
     def _search_mentions(self, path: str) -> Mapping[str, Sequence[DotenvMention]]:
         """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""

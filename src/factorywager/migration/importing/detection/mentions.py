@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from ....matching.gitignore import IgnoreRules
 from ....project.dotenv.file_names import is_dotenv_name
+from .bare_exports import find_export_pipelines
 from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile
 from .paths import mask_variables, strip_comments
@@ -56,10 +57,14 @@ class DotenvMention(NamedTuple):
 
     Attributes:
         line: its number; 0 if it is not known.
+        pipeline: the commands that read the file, in the extra mention that an ``export $(…)`` gets.
+        other_files: the other dotenv files that those commands read.
     """
 
     path: str
     line: int = 0
+    pipeline: str = ""
+    other_files: tuple[str, ...] = ()
 
 
 def find_mentions(
@@ -78,11 +83,11 @@ def find_mentions(
         written = text.split("\n")
         lines = (strip_comments(text) if is_code else expand_variables(text)).split("\n")
         for index, line in enumerate(lines):
-            if (
-                len(line) > _MAX_LINE_LENGTH
-                or not any(each in line for each in needles)
-                or _USES_FW.search(written[index])
-            ):
+            if len(line) > _MAX_LINE_LENGTH or not any(each in line for each in needles):
+                continue
+            for file, mention in _find_exports(targets, DotenvMention(path, index + 1), line):
+                mentions[file].append(mention)
+            if _USES_FW.search(written[index]) or is_test_file(os.path.basename(path)):
                 continue
             for above, command, word in _find_words(path, lines, index, needles):
                 found = [each for each in targets.locate(path, word) if each != path]
@@ -90,6 +95,16 @@ def find_mentions(
                     for file in found:
                         mentions[file].append(DotenvMention(path, 0 if path.endswith(".ipynb") else index + 1))
     return mentions
+
+
+def _find_exports(targets: _FileIndex, place: DotenvMention, line: str) -> Iterator[tuple[str, DotenvMention]]:
+    """The files that a line's ``export $(…)`` reads.  It counts in tests and beside `fw` too, since it can leak."""
+    for pipeline in find_export_pipelines(os.path.basename(place.path), _COMMENT.sub("", line)):
+        words = _WORD.findall(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", pipeline))
+        files = {word: targets.locate(place.path, mask_variables(word)) for word in words if "env" in word}
+        for word, found in files.items():
+            others = tuple(file for other in files if other != word for file in files[other])
+            yield from ((file, place._replace(pipeline=pipeline, other_files=others)) for file in found)
 
 
 def _read_files(tree: RepositoryTree, needles: Collection[bytes]) -> Iterator[tuple[str, str]]:
@@ -102,7 +117,7 @@ def _read_files(tree: RepositoryTree, needles: Collection[bytes]) -> Iterator[tu
                 extension in binary
                 or is_dotenv_name(name)
                 or is_template(name)
-                or is_test_file(name)
+                or (is_test_file(name) and extension[1:] in LANGUAGES)
                 or _SKIPPED_FILE.search(name)
             ):
                 continue

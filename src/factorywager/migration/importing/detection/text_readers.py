@@ -10,7 +10,7 @@ from .code import LANGUAGES
 from .mentions import RUNS_COMMAND, DotenvMention
 from .paths import strip_comments
 from .starts.images import is_dockerfile
-from .starts.servers import is_unit_file
+from .starts.servers import is_quadlet_file, is_unit_file
 from .tree import RepositoryTree
 
 # `starts` judges the first three.  The LangGraph CLI loads the file into the environment that it inherits.
@@ -23,7 +23,7 @@ _SETS_ENVIRONMENT: Final = re.compile(
     r"(?:environ|process\.env|ENV)\[[^\]\"'\n]+\] *(?:\|\||\?\?)?=(?!=)"
     r"|(?:environ\.setdefault|putenv|[sS]etenv)\([^'\"]"
 )
-_EXPORTS_WITHOUT_COMMENTS: Final = re.compile(r"\b(?:export|env) +\$+\(.*(?:grep -E?v|sed) .*#")
+_EXPORTS_WITHOUT_COMMENTS: Final = re.compile(r"\b(?:export|env) +(?:PATH +)?(?:\$+\(|`).*(?:grep -E?vE?|sed|awk) .*#")
 
 
 def is_text_reader(tree: RepositoryTree, mention: DotenvMention, *, has_references: bool) -> bool:
@@ -34,7 +34,7 @@ def is_text_reader(tree: RepositoryTree, mention: DotenvMention, *, has_referenc
             `import` leaves, but would take a reference for the value.
     """
     name = os.path.basename(mention.path)
-    if name in _JUDGED_FILES or is_unit_file(name) or is_dockerfile(name):
+    if name in _JUDGED_FILES or is_unit_file(name) or is_quadlet_file(name) or is_dockerfile(name):
         return False
     if not mention.line:
         return True
