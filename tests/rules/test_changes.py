@@ -564,3 +564,17 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
     change(job, "set NEW_TOKEN")
     values, _ = start_app(job)
     assert (values["API_TOKEN"], values["MAIL_PASSWORD"]) == (OLD, NEW)
+
+
+def test_a_teammate_without_the_profiles_file_is_told(ann):
+    import_shop(ann, production=f"API_TOKEN={OTHER}\nPORT=80\n")
+    bob = share_with_bob(ann)
+    ann.do("allow --profile production")
+    ann.do("team push --yes --profile production")
+    ann.shell("git add -A; git commit -qm Production")
+    bob.shell("git pull -q; cp .env.example .env")
+    bob.do("allow --profile production")
+    assert "not found" not in bob.fw("run --profile production -- true").err  # as in a CI job
+    bob.do("allow")
+    bob.do("setup")
+    assert ".env.production not found" in bob.fw("run --profile production -- true").err

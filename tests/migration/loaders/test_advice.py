@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 import sys
@@ -12,7 +13,7 @@ import pytest
 from harness.command_line import CommandLine
 from harness.imported import Project, make_secret
 from harness.loader_apps import APPS
-from harness.loaders import PROBES, Probe
+from harness.loaders import PROBES, Probe, build_environment
 from harness.parts import require
 
 pytestmark = pytest.mark.long
@@ -74,3 +75,22 @@ def test_phps_own_server(command: CommandLine) -> None:
                 assert response.read().decode() == MOVED["API_TOKEN"]
         finally:
             server.terminate()
+
+
+@pytest.mark.parametrize("form", ["[DEBUG]", "\n      - DEBUG", "\n      DEBUG:", "\n      DEBUG: ${DEBUG}"])
+def test_a_profiles_setting_under_env_file(command: CommandLine, form: str) -> None:
+    service = f"{SERVICE}    env_file: .env\n"
+    files = {".env": FILES[".env"] + "DEBUG=1\n", ".env.production": "API_TOKEN=k3Jd8sLq0Zx7Vb2\nDEBUG=0\n"}
+    project = Project(command, {**FILES, **files, "compose.yaml": service}, MOVED)
+    project.run_import(".env", ".env.production", moved=MOVED)
+    words = make_compose_probe("compose.yaml").build_command(project.root, ["DEBUG"])
+
+    def start(*options: str) -> tuple[str, str]:
+        done = command("run", *options, "--", *words, env=build_environment())
+        return json.loads(done.out)["services"]["app"]["environment"]["DEBUG"], done.err
+
+    value, warning = start("--profile", "production")
+    assert (value, "in the service's `environment`" in warning, "fw export" in warning) == ("1", True, False)
+    (project.root / "compose.yaml").write_text(f"{service}    environment: {form}\n")
+    assert [start("--profile", "production"), start()] == [("0", ""), ("1", "")]
+    assert "warning" not in command("check", "--profile", "production").err

@@ -23,6 +23,7 @@ from .source_files import (
     MAX_ENTRIES,
     MAX_FOLDERS,
     MAX_SOURCE_FILES,
+    YAML_SUFFIXES,
     may_set_defaults,
     read_source,
     should_search_folder,
@@ -290,6 +291,12 @@ class DotenvLayout:
             if path not in self._defaults:
                 self._defaults[path] = find_defaults(path, self.table.directory, self._sources[path])
         return [path for path in paths if name in self._defaults[path]]
+
+    def read_yaml_files(self) -> list[str]:
+        """The texts of the Compose files nearby, and of any other YAML files that the manifest lists."""
+        paths = [path for path in self._configuration if path.endswith(YAML_SUFFIXES)]
+        self._sources |= {path: read_source(path) for path in paths if path not in self._sources}
+        return [self._sources[path] for path in paths]
 
     def may_override(self, file: DotenvFile) -> bool:
         """Whether the manifest lets stored values override this file."""

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from ...model.paths import format_path
+from .file_names import parse_mode
 from .loaders import is_expanded_again
 
 if TYPE_CHECKING:
     from ...flow import Flow
     from ..resolver import Resolver
     from .delivery import DeliveryRequest
-    from .layout import DotenvLayout
+    from .layout import DotenvFile, DotenvLayout
 
 
 def find_own_entries(resolver: Resolver, names: Iterable[str]) -> Flow[None]:
@@ -23,6 +25,20 @@ def find_own_entries(resolver: Resolver, names: Iterable[str]) -> Flow[None]:
 
         inventory = yield from take_inventory(resolver, contested, everywhere=False, callers_first=False)
         inventory.close()
+
+
+def list_missing_files(layout: DotenvLayout) -> Iterator[tuple[str, DotenvFile]]:
+    """Yield the path of each selected profile's missing file, and the file whose settings apply in its place."""
+    seen = {file.mode for file in layout.selected}
+    for path in sorted(map(layout.resolve_path, layout.table.files)):
+        folder, name = os.path.split(path)
+        mode = parse_mode(name)
+        if mode in layout.profiles and mode not in seen and not os.path.lexists(path):
+            seen.add(mode)
+            beside = [file for file in layout.files if file.mode is None and os.path.dirname(file.path) == folder]
+            with_settings = [file for file in beside if file.has_form("value")]
+            if with_settings:
+                yield path, with_settings[0]
 
 
 def report_undelivered(
@@ -46,7 +62,7 @@ def report_undelivered(
     for name in names:
         if not is_wanted(name) or not layout.is_set_by_profile(name):
             continue
-        problem = next(_list_problems(layout, name, delivered.get(name), is_member=is_member), None)
+        problem = next(_list_problems(layout, name, delivered.get(name), request.argv, is_member=is_member), None)
         if problem is None:
             continue
         primary = layout.find_primary_file(name)
@@ -74,7 +90,9 @@ def _is_contested(resolver: Resolver, layout: DotenvLayout, name: str) -> bool:
     return has_line or is_part or bool(layout.find_rivals(name, primary))
 
 
-def _list_problems(layout: DotenvLayout, name: str, value: str | None, *, is_member: bool) -> Iterator[str]:
+def _list_problems(
+    layout: DotenvLayout, name: str, value: str | None, argv: Sequence[str], *, is_member: bool
+) -> Iterator[str]:
     """Why a program does not get a profile's value, as clauses with advice."""
     from .settings import is_restricted
 
@@ -97,7 +115,14 @@ def _list_problems(layout: DotenvLayout, name: str, value: str | None, *, is_mem
     if has_value and is_expanded_again(layout.loaders, value):
         yield f"your dotenv loader would expand its $, because {where} sets it too; remove that line"
     for loader in layout.loaders:
-        if loader.ignores_environment:
+        if loader.name == "compose-env-file":
+            from .compose import is_passed_by_compose, may_use_env_file
+
+            if may_use_env_file(layout, argv) and not is_passed_by_compose(layout, name):
+                yield (
+                    f"{loader.title} reads only {where}; list each one, without a value, in the service's `environment`"
+                )
+        elif loader.ignores_environment:
             export = f"fw export --secrets --profile {layout.profiles[-1]} --format dotenv -o FILE"
             yield f"{loader.title} reads only {where}; point it at the file that `{export}` writes"
         elif loader.overrides and has_value:

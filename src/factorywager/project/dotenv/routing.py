@@ -172,19 +172,15 @@ class VariableRouter:
         )
 
     def warn_if_files_missing(self, layout: DotenvLayout) -> None:
-        """Say how to get the settings in a fresh clone or work tree, which has none of the imported files."""
+        """Say how to get the settings in a clone or work tree that lacks the imported files, or a profile's."""
+        if len(self._profiles) > 1:
+            self._warn_if_profile_missing(layout)
         if layout.imported or not layout.table.files:
             return
-        from ...model.shell import format_file_copy_command
-        from ..requirement import find_in_main_work_tree
-
         path = layout.resolve_path(layout.table.files[0])
         missing = f"{format_path(path)} not found, so the command gets your secrets but not your other settings"
-        if (other := find_in_main_work_tree(path)) is not None and os.path.isfile(other):
-            self._advise(
-                f"{missing}; run `{format_file_copy_command(other, format_path(path))}` to copy it from the main "
-                f"worktree"
-            )
+        if advice := _advise_copy(path):
+            self._advise(f"{missing}; {advice}")
         elif layout.examples:
             self._advise(f"{missing}; run `fw setup` to create it from {_format_path(layout.examples[0])}")
 
@@ -217,6 +213,17 @@ class VariableRouter:
                 continue
             if layout.loaders and (competitors := self._list_other_files(layout, part, layout.find_primary_file(part))):
                 self._warn(f"{_format_path(competitors[0])} sets {part}, but that value is not used to build {name}")
+
+    def _warn_if_profile_missing(self, layout: DotenvLayout) -> None:
+        from .profiles import list_missing_files
+
+        for path, base in list_missing_files(layout):
+            if self._is_development(layout):
+                advice = _advise_copy(path) or "create it with the profile's settings, or empty if it has none"
+                self._advise(
+                    f"{format_path(path)} not found, so the command gets the profile's secrets with the settings of "
+                    f"{_format_path(base)}; {advice}"
+                )
 
     def _find_rivals(self, layout: DotenvLayout, name: str, primary: DotenvFile | None) -> list[DotenvFile]:
         return [file for file in layout.find_other_files(name, primary) if self.may_load(layout, file)]
@@ -335,6 +342,17 @@ class VariableRouter:
             f"using the plaintext value of {line.name} in {_format_path(primary)}, not a stored one; run "
             f"`fw import {_format_path(primary)}` to store it, or remove that line if it is outdated"
         )
+
+
+def _advise_copy(path: str) -> str | None:
+    """How to get a missing file from the main work tree; ``None`` if that does not have it."""
+    from ...model.shell import format_file_copy_command
+    from ..requirement import find_in_main_work_tree
+
+    other = find_in_main_work_tree(path)
+    if other is None or not os.path.isfile(other):
+        return None
+    return f"run `{format_file_copy_command(other, format_path(path))}` to copy it from the main worktree"
 
 
 def _is_moved_in_mode(layout: DotenvLayout, name: str) -> bool:

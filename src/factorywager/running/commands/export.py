@@ -93,7 +93,7 @@ def run(session: Session, options: Options) -> Result[dict[str, str] | ExportedA
         selection = VariableSelection(resolver, options.scope, options.only, options.besides)
         values, text, notes = (_unset if options.unset else _export)(session, options, selection)
     if options.output is not None and options.format != _GITHUB:
-        write_output(options, text)
+        write_output(session, options, text)
         text, notes = "", [f"wrote {options.output}", *notes]
     document = None if options.format in (_GITHUB, _SYSTEMD) else lambda: values
     return Result(document, text=text.removesuffix("\n") if text else None, note=notes)
@@ -363,7 +363,7 @@ def _export_to_github(
     variables |= _build_record(selection, variables, step=describe_step(selection.resolver.manifest, session.settings))
     text = github.format_variables(variables, f"fw-{os.urandom(16).hex()}")
     if options.output is not None:
-        write_output(options, text)
+        write_output(session, options, text)
     elif path := os.environ.get("GITHUB_ENV"):
         append(path, text.encode())  # the runner reads it when the step has ended, and so after the commands
     else:

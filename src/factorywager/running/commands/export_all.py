@@ -67,7 +67,7 @@ def export_all(session: Session, options: Options) -> Result[Any]:
     altered = [(Ref(each.service, each.name), how) for each in exportable if (how := manager.explain_change(each))]
     if options.output is None:
         return _build_result(session, None, len(exportable), skipped, altered, text.removesuffix("\n"))
-    write_output(options, text)
+    write_output(session, options, text)
     return _build_result(session, options.output, len(exportable), skipped, altered)
 
 

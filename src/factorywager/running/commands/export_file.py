@@ -5,12 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...errors import ConflictError
+from ...flow import Deadline
 
 if TYPE_CHECKING:
+    from ...cli.session import Session
     from .export import Options
 
 
-def write_output(options: Options, text: str) -> None:
+def write_output(session: Session, options: Options, text: str) -> None:
     """Write the private file of ``--output``.
 
     Raises:
@@ -29,3 +31,17 @@ def write_output(options: Options, text: str) -> None:
         )
     if options.secrets or options.all:
         warn_unless_private(options.output)
+        if options.format != "systemd-creds":  # which is encrypted
+            _warn_if_committable(session, options.output)
+
+
+def _warn_if_committable(session: Session, path: str) -> None:
+    from ...system.git import is_committable, is_tracked
+
+    deadline = Deadline(session.operations.timeout)
+    if not session.run(is_committable(path, deadline)):
+        return
+    if session.run(is_tracked(path, deadline)):
+        session.output.warning(f"git tracks {path}, which has plaintext secrets; do not commit it")
+    else:
+        session.output.warning(f"git does not ignore {path}, which has plaintext secrets; add it to .gitignore")

@@ -1,0 +1,84 @@
+"""The warnings about a profile's settings appear where the app misses them, and nowhere else."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from factorywager.project.dotenv.compose import may_use_env_file
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.manifest.compiled import DotenvTable
+from harness.command_line import CommandLine
+
+from .workshop import DJANGO, OTHER, SECRET, commit, import_files, write
+
+FILES = {".env": f"API_TOKEN={SECRET}\nDEBUG=1\n", ".env.production": f"API_TOKEN={OTHER}\nDEBUG=0\n"}
+COMPOSE = {"compose.yaml": "services:\n  app:\n    image: app\n    env_file: .env\n"}
+PRODUCTION = ("--profile", "production")
+SCRIPTS = {"dev": "npm run build && PORT=1 node a.js", "build": "vite build", "up": "docker compose up", "a": "./up.sh"}
+
+
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("python manage.py runserver", False),
+        (".venv/bin/python3.12 a.py", False),
+        ("uv run env A=1 pytest", False),
+        ("npm run dev", False),
+        ("npm run up", True),
+        ("npm run a", True),
+        ("npm run unknown", True),
+        ("python -m podman_compose up", True),
+        ("make up", True),
+        ("./start.sh", True),
+        ("", True),
+    ],
+)
+def test_which_commands_may_start_compose(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, expected: bool
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "package.json").write_text(json.dumps({"scripts": SCRIPTS}))
+    for other, may_use in (("dotenv", expected), ("compose", True)):
+        table = DotenvTable(str(tmp_path), loaders=[other, "compose-env-file"])
+        assert may_use_env_file(DotenvLayout(table, str(tmp_path)), line.split()) == may_use
+
+
+@pytest.mark.external
+def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> None:
+    import_files(command, {**FILES, **COMPOSE, "app.py": "import dotenv\ndotenv.load_dotenv()\n"}, *FILES)
+    done = command("run", *PRODUCTION, "--", "printenv", "DEBUG")
+    assert (done.out, done.err) == (b"0\n", "")
+    assert "the profile's DEBUG" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("app", [{}, DJANGO], ids=["no loader", "Django"])
+def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, app: dict[str, str]) -> None:
+    import_files(command, {**FILES, **app}, *FILES)
+    (command.directory / ".env.production").unlink()
+    warning = ".env.production not found, so the command gets the profile's secrets with the settings of .env;"
+    assert warning in command("run", *PRODUCTION, "--", "true").err
+    assert warning in command("check", *PRODUCTION).err
+    assert command("run", *PRODUCTION, "--", "true").err == ""  # only a terminal gets it every time
+    assert "warning" not in command("check").err
+    write(command, {".env.production": ""})
+    assert "warning" not in command("check", *PRODUCTION).err
+
+
+@pytest.mark.external
+def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -> None:
+    import_files(command, {**FILES, ".gitignore": ".env*\n", "tracked": ""}, *FILES)
+
+    def export(*words: str) -> str:
+        done = command("export", "--format", "dotenv", "--force", *words)
+        assert done.status == 0, done.err
+        return done.err
+
+    assert "git" not in export("--secrets", "-o", "before")
+    commit(command, ".gitignore", "tracked")
+    assert "git does not ignore prod.env" in export("--secrets", "-o", "prod.env")
+    assert "git tracks tracked" in export("--secrets", "-o", "tracked")
+    assert "git" not in export("--secrets", "-o", ".env.out") + export("-o", "settings")
