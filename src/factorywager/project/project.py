@@ -22,6 +22,7 @@ from .manifest.compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifes
 _MAX_CACHE_BYTES: Final = 1 << 24  # bytes of a compiled manifest
 _DIGEST_SCHEMA: Final = 5  # the schema in all digests, so that permissions last when `COMPILED_SCHEMA_VERSION` changes
 _MAX_PROBLEMS_SHOWN: Final = 20  # problems in one error; the others are counted
+_MAX_APPS_SHOWN: Final = 3
 
 
 class Project(NamedTuple):
@@ -138,12 +139,8 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
         known = profiles.collect_profiles(search.list_base_layers())
         for name in selected:
             if name not in known:
-                from .manifest.problem import suggest_similar
-
-                choices = (
-                    f"choose from: {', '.join(known)}; or create it with `fw import .env.NAME`, or as [profiles.NAME]"
-                )
-                raise ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
+                apps = _list_apps_with_profile(start, name, environment, version)
+                raise _build_profile_error(name, list(known), apps)
         found = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
     problems = list(dict.fromkeys(search.problems))
     manifest = None
@@ -167,6 +164,39 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
         "branch": "" if search.branch is None else search.branch.name,
         "manifest": manifest.document,
     }
+
+
+def _list_apps_with_profile(start: str, profile: str, environment: Mapping[str, str], version: str) -> list[Project]:
+    """The apps below a folder of a monorepo that define a profile, each with that profile selected."""
+    try:
+        here = load_project(start, (), environment, version)
+    except FactoryWagerError:
+        return []
+    apps = []
+    for folder in here.manifest.members:
+        with suppress(FactoryWagerError):  # a sparse checkout lacks some, and a manifest may be broken
+            is_below = folder.startswith(os.path.join(here.directory, ""))
+            if is_below and profile in load_project(folder, (), environment, version).profiles:
+                apps.append(load_project(folder, [profile], environment, version))
+    return apps
+
+
+def _build_profile_error(name: str, known: Sequence[str], apps: Sequence[Project]) -> FactoryWagerError:
+    from ..model.paths import format_path
+    from ..model.plurals import join_first
+    from .manifest.problem import suggest_similar
+
+    if not apps:
+        choices = f"choose from: {', '.join(known)}; or create it with `fw import .env.NAME`, or as [profiles.NAME]"
+        return ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
+    folders = join_first([format_path(app.directory) for app in apps], _MAX_APPS_SHOWN)
+    lines = f"`[profiles.{name}]`"
+    if all(DEFAULT_PROFILE in app.manifest.profiles for app in apps):  # else it would give an app the default values
+        lines += f' and below it `inherits = ["{DEFAULT_PROFILE}"]`'
+    return ArgumentValueError(
+        f"the profile {name!r} is defined only in {folders}",
+        hint=f"run the command there; or, to use the profile here too, add {lines} at the end of the root's manifest",
+    )
 
 
 def _build_manifest_error(problems: Sequence[str]) -> FactoryWagerError:
