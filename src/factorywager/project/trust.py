@@ -20,6 +20,7 @@ from ..model.stored_format import StoredFormat
 from ..system.files.private import make_private_directory, remove
 from ..system.files.reading import read_trusted_file
 from ..system.files.writing import write_atomically
+from .manifest.compiled import DEFAULT_PROFILE
 from .project import Project
 
 FORMAT: Final = StoredFormat("this project's `fw allow` record", 1)
@@ -41,6 +42,18 @@ def list_damaged_records(environment: Mapping[str, str] = os.environ) -> list[st
             if not is_intact:
                 found.append(path)
     return found
+
+
+def describe_scope(project: Project) -> str:
+    """The folder and the profile that one `fw allow` covers."""
+    profile = project.manifest.profiles[-1]
+    folder = project.directory or project.root
+    return folder if profile == DEFAULT_PROFILE else f"{folder} (profile {profile})"
+
+
+def _hash_scope(project: Project) -> str:
+    """Identify a folder and its active profiles, whatever the manifest contains. Only messages depend on it."""
+    return sha256(os.fsencode("\0".join([project.directory, *project.manifest.profiles]))).hexdigest()[:16]
 
 
 class Trust:
@@ -81,6 +94,8 @@ class Trust:
         digests = self._read_digests(project)
         is_new = project.digest not in digests
         digests = [each for each in digests if each != project.digest]  # the latest is last; see `read_history`
+        scope = _hash_scope(project)
+        scopes = [each for each in self._read_list(project, "scopes") if each != scope]
         path = self.locate_record(project)
         if path is None:
             raise UnavailableError("cannot save the permission: no home directory found")
@@ -91,6 +106,7 @@ class Trust:
             "format": FORMAT.number,
             "root": project.root,
             "digests": [*digests[1 - _MAX_DIGESTS :], project.digest],
+            "scopes": [*scopes[1 - _MAX_DIGESTS :], scope],
         }
         if shell or self.is_shell_allowed(project):
             record["shell"] = True
@@ -119,8 +135,11 @@ class Trust:
         remove(path)
         return True
 
-    def require(self, project: Project, consequence: str) -> None:
+    def require(self, project: Project, consequence: str, profile: str | None = None) -> None:
         """Check that the user has allowed the project in its current state.
+
+        Args:
+            profile: the one for the hint, if the user has not selected it.
 
         Raises:
             AccessDeniedError: the project is not allowed as it is now.
@@ -128,18 +147,26 @@ class Trust:
         """
         if not self.is_allowed(project):
             reason = "this project is not trusted yet"
-            if self._read_digests(project):
-                other = ", or you trusted another profile" if len(project.profiles) > 1 else ""
-                reason = f"the manifest has changed since you trusted it{other}"
+            scopes = self._read_list(project, "scopes")
+            if _hash_scope(project) in scopes:
+                reason = "the manifest has changed since you trusted it"
+            elif scopes:
+                reason += " (each app and profile is trusted separately)"
+            elif self._read_digests(project):  # 1.5.0 and earlier did not record the scopes
+                reason = "the manifest has changed since you trusted it, or you trusted another app or profile"
+            option = f" --profile {profile}" if profile else ""
             where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
-                f"{project.root}: {reason}, so {consequence}",
-                hint=f"review the manifest{where}, then run `fw allow`",
+                f"{describe_scope(project)}: {reason}, so {consequence}",
+                hint=f"review the manifest{where}, then run `fw allow{option}`",
             )
 
     def _read_digests(self, project: Project) -> list[str]:
-        digests = self._read(project).get("digests")
-        return [each for each in digests if isinstance(each, str)] if isinstance(digests, list) else []
+        return self._read_list(project, "digests")
+
+    def _read_list(self, project: Project, key: str) -> list[str]:
+        items = self._read(project).get(key)
+        return [each for each in items if isinstance(each, str)] if isinstance(items, list) else []
 
     def _read(self, project: Project) -> dict[str, Any]:
         path = self.locate_record(project)

@@ -210,7 +210,7 @@ def _find_manifest_command(resources: RunResources, project: Project, name: str)
         *project.source_files,
         *filter(None, [trust.locate_record(project)]),
     ]
-    trust.require(project, f"@{name} was not run")
+    trust.require(project, f"@{name} was not run", None if session.settings.profiles else profile)
     masks_output, watch_mode = bool(definition.get("mask")), definition.get("watch", "no")
     if watch_mode != "no":
         resources.start_watch(

@@ -83,13 +83,16 @@ def build_trust_result(
     Args:
         extra_note: a further note for the user.
     """
+    from ....project.trust import describe_scope
+
     project = current.project(session)
+    place = describe_scope(project) if allowed else project.root  # `deny` covers all apps and profiles
     if options.dry_run:
-        message = f"Would {'allow' if allowed else 'deny'} the project in {project.root}."
+        message = f"Would {'allow' if allowed else 'deny'} the project in {place}."
     elif changed:
-        message = f"{'Allowed' if allowed else 'Denied'} the project in {project.root}."
+        message = f"{'Allowed' if allowed else 'Denied'} the project in {place}."
     else:
-        message = f"The project in {project.root} is already {'allowed' if allowed else 'denied'}."
+        message = f"The project in {place} is already {'allowed' if allowed else 'denied'}."
     return Result(
         lambda: {
             "root": project.root,
