@@ -44,6 +44,7 @@ from ....cli.times import parse_duration_option
 from ....errors import ArgumentValueError, NotFoundError
 from ....model import Ref, standard_names
 from ....model.plurals import format_count
+from ....model.storable import EMPTY_VALUE
 from ....project.trust import Trust
 from ....system.timers import AUTO, KINDS
 from ..drivers import DRIVERS, detect_driver, make
@@ -209,11 +210,23 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
             session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
     with _update_copies(session), warn_of_kept_secrets(session, task):
-        journal = session.run(rotations.rotate(task))
+        try:
+            journal = session.run(rotations.rotate(task))
+        except ArgumentValueError as error:
+            if error.message == EMPTY_VALUE:
+                error.hint = _advise_new_value(session, task)
+            raise
     if not task.leaked:
         return build_rotations_result(session, [journal], describe_rotation(session, journal))
     session.output.note(describe_rotation(session, journal, remind=False))  # before a question
     return build_rotations_result(session, [journal], revoke_after_leak(session, task.ref, options.at))
+
+
+def _advise_new_value(session: Session, task: RotationTask) -> str:
+    """The hint for a rotation by hand that got no value."""
+    leaked = ("--leaked",) if task.leaked else ()
+    generate = format_entry_command(session, "rotate", task.ref, *leaked, "--driver", "generated")
+    return f"enter the new value at a terminal, or pipe it in; if any random value will do, run `{generate}`"
 
 
 def _perform_leaked(session: Session, rotations: Rotations, task: RotationTask) -> None:
