@@ -10,6 +10,7 @@ from ...model.plurals import join_first
 from ...model.ref import is_reserved
 from ...system.terminal.width import terminal_width
 from ..output import STDOUT, fit_line, format_sentence
+from ..registry import get_display_name
 from ..secrets.naming import find_manifest, find_variable, match_name
 
 if TYPE_CHECKING:
@@ -40,6 +41,17 @@ def is_audit_key_read(event: AuditEvent) -> bool:
     """
     is_audit_command = str(event.record.members.get("by", "")).startswith("audit ")
     return is_audit_command and is_reserved(event.service) and event.record.op == Verb.GET.name and not event.failed
+
+
+def label_program(event: AuditEvent) -> str:
+    """Return the program with its command as help lists it; records keep the name under which it was released."""
+    command = str(event.record.members.get("by", ""))
+    return event.program.removesuffix(command) + get_display_name(command)
+
+
+def label_reason(event: AuditEvent) -> str:
+    """Return the reason of a record. Reads of a vault's key have the same one in every key mode."""
+    return "the vault's key" if event.reason == "the key of a sealed vault" else event.reason
 
 
 def label_entries(session: Session, event: AuditEvent, pattern: str | None = None) -> str:

@@ -19,7 +19,7 @@ from ...output import STDOUT
 from ...results import Result, Table
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..display import is_audit_key_read, label_entries
+from ..display import is_audit_key_read, label_entries, label_program
 
 if TYPE_CHECKING:
     from .documents import AuditFinding
@@ -54,7 +54,7 @@ def run(session: Session, options: Options) -> Result[list[AuditFinding]]:
             event.record.op,
             escape_text(label_entries(session, event) if os.isatty(STDOUT) else event.entries_label),
             event.outcome,
-            escape_text(event.program),
+            escape_text(label_program(event)),
         )
         for reason, timestamp, event in found
     ]

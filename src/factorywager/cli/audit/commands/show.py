@@ -31,7 +31,7 @@ from ...results import Result, Table
 from ...secrets.naming import match_name
 from ...session import Session
 from ...times import format_iso, format_local, parse_past_time
-from ..display import is_routine, label_entries
+from ..display import is_routine, label_entries, label_program, label_reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -120,7 +120,7 @@ def _is_hidden(options: Options, event: AuditEvent, trusted: bool) -> bool:
 
 
 def _row(session: Session, options: Options, event: AuditEvent, trusted: bool) -> tuple[str, ...]:
-    program = f"{event.program} {event.purpose}".rstrip()
+    program = f"{label_program(event)} {event.purpose}".rstrip()
     time = format_local(_get_event_time(event), seconds=True)
     return (
         "" if trusted else "!",
@@ -128,7 +128,7 @@ def _row(session: Session, options: Options, event: AuditEvent, trusted: bool) -
         event.record.op,
         label_entries(session, event, options.pattern) if _is_for_person(options) else event.entries_label,
         event.outcome,
-        f"{program} ({event.reason})" if event.reason else program,
+        f"{program} ({label_reason(event)})" if event.reason else program,
     )
 
 
