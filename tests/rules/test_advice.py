@@ -133,6 +133,9 @@ ALONE = {
     "not allowed in an app": Case(
         add_command_source("apps/web/factorywager.toml"), "fw check", "FROM_TOOL", {"FROM_TOOL apps/web": NEW}
     ),
+    "an app's, rotated at the root": Case(
+        [], "fw rotate WEB_SECRET --driver by-hand", "belongs to apps/web", IN_APP, recheck=None
+    ),
     "interrupted import": Case(["interrupt"], "fw doctor", "interrupted", {"SMTP_PASSWORD": NEW}),
 }
 MORE_ALONE = {
@@ -208,6 +211,23 @@ MORE_ALONE = {
         "fw run --profile production -- true",
         "FROM_TOOL",
         {"FROM_TOOL production": NEW},
+    ),
+    "not allowed in a command's profile": Case(
+        ["""echo '[commands.hi]\nrun = ["true"]\nprofile = "production"' >> factorywager.toml""", "fw allow"],
+        "fw run @hi",
+        "(profile production): this project is not trusted yet",
+    ),
+    "an app's, deleted at the root in a dry run": Case(
+        [], "fw delete WEB_SECRET --dry-run", "belongs to apps/web", {"WEB_SECRET apps/web": WEB}, recheck=None
+    ),
+    "an app's, explained at the root": Case([], "fw project explain WEB_SECRET", "belongs to apps/web", recheck=None),
+    "leaked, and no value entered": Case(
+        [],
+        "fw rotate API_TOKEN --leaked --profile production",
+        "the value is empty",
+        {"API_TOKEN production": ROTATED, "API_TOKEN": TOKEN},
+        recheck=None,
+        advice="fw rotate API_TOKEN --leaked --driver generated",
     ),
     "two spellings": Case(["duplicate"], "fw doctor", "has both", {"API_TOKEN": TOKEN}, is_exact=True),
 }
@@ -472,3 +492,62 @@ def test_an_unreadable_entry_is_named_once(snapshots):
     stranger = User(snapshots / "stranger")
     stranger.directory = shell.root
     assert stranger.fw("get API_TOKEN").err.count("local.shop/api-token") == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("inherits", [True, False])
+def test_the_root_can_use_an_app_s_profile_as_advised(snapshots, inherits):
+    shell = open_shell(snapshots, "alone")
+    shell.require_success(f"echo WEB_SECRET={NEW} > apps/web/.env.staging")
+    shell.require_success("fw import apps/web/.env.staging")
+    if not inherits:
+        shell.require_success("sed -i /^inherits/d apps/web/factorywager.toml")
+    report = shell.read_output("fw check --profile staging")
+    assert "defined only in apps/web" in report
+    lines = re.findall("`(.+?)`", report)
+    assert len(lines) == (2 if inherits else 1)
+    with (shell.root / "factorywager.toml").open("a") as manifest:
+        print(*lines, sep="\n", file=manifest)
+    if inherits:
+        delivered = parse_environment(shell.user.do("run --profile staging -- env -0")).values()
+        assert (NEW in delivered, TOKEN in delivered, WEB in delivered) == (True, True, False)
+
+
+@pytest.mark.long
+def test_a_hint_for_an_app_repeats_no_password(snapshots):
+    shell = open_shell(snapshots, "alone")
+    report = shell.read_output("fw rotate WEB_SECRET --driver by-hand --with check=https://ada:hunter2@example.com")
+    assert "belongs to apps/web; run this command there" in report
+    assert "hunter2" not in report
+
+
+@pytest.mark.long
+def test_the_root_warns_of_an_app_s_variable_before_it_stores(snapshots):
+    shell = open_shell(snapshots, "alone")
+    done = shell.run_line("fw set WEB_SECRET")  # fails when it reads the empty value
+    assert "`cd apps/web && fw set WEB_SECRET`" in done.err
+    assert shell.read_output(set_value("WEB_SECRET")).count("keeps its own value") == 1
+    shell.require_success(find_commands(done.err)[0], NEW)
+    assert shell.user.do("get WEB_SECRET").strip() == NEW
+
+
+@pytest.mark.long
+def test_an_app_that_was_never_allowed_is_named(snapshots):
+    shell = open_shell(snapshots, "team")
+    shell.require_success("fw allow")
+    shell.require_success(f"cd apps/web && {set_value('WEB_SECRET')}")
+    report = shell.read_output("fw team push --yes")
+    assert "apps/web: this project is not trusted yet" in report
+    assert "apps/web." in shell.read_output("fw allow")
+    shell.require_success("fw team push --yes")
+
+
+@pytest.mark.long
+def test_the_audit_log_names_commands_as_help_does(snapshots):
+    shell = open_shell(snapshots, "alone")
+    for line in ("fw audit on", "fw secret history API_TOKEN", "fw delete API_TOKEN"):
+        shell.require_success(line)
+    shown = shell.read_output("fw audit show")
+    assert " secret history" in shown
+    assert "(the vault's key)" in shown
+    assert '"history"' in shell.read_output("fw audit show --json")

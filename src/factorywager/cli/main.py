@@ -164,13 +164,13 @@ def run_command_line(
                 check_store_is_vault(session)
             return print_result(command.run(session, options), output)
         except FactoryWagerError as error:
-            _adapt_error(session, error)
+            _adapt_error(session, error, argv)
             raise
         finally:
             session.close()
 
 
-def _adapt_error(session: Session, error: FactoryWagerError) -> None:
+def _adapt_error(session: Session, error: FactoryWagerError, argv: Sequence[str]) -> None:
     """Make the library's error use the names and options that the user typed."""
     if error.hint is not None and session.options.profile:  # each profile is trusted separately
         error.hint = error.hint.replace("`fw allow`", f"`fw allow{session.profile_option}`")
@@ -179,6 +179,9 @@ def _adapt_error(session: Session, error: FactoryWagerError) -> None:
         from .secrets.error_wording import reword_error
 
         reword_error(session, error, Ref(error.service, error.name))
+    from .secrets.app_variables import point_to_apps
+
+    point_to_apps(session, error, argv)
 
 
 def _adapt_warning(session: Session, text: str) -> str:

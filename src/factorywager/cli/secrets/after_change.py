@@ -12,7 +12,6 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ...errors import FactoryWagerError
-from ...model.paths import format_path
 from ...model.plurals import join_first
 from ...model.settings import Settings
 from ...model.standard_names import variable_for_name
@@ -147,14 +146,11 @@ def _warn_of_apps(session: Session, refs: Sequence[Ref]) -> None:
     manifest = naming.find_manifest(session)
     if manifest is None or not manifest.members:
         return
+    from .app_variables import warn_of_app_values
+
     at_root = [ref for ref in refs if ref.service in manifest.services]
     for variable in filter(None, (naming.find_variable(session, ref) for ref in at_root)):
-        apps = [format_path(app.directory) for app in naming.list_apps_declaring(session, variable)]
-        if apps:
-            session.output.warning(
-                f"{variable} keeps its own value in {', '.join(apps)} when you use `fw run` there; to change it, "
-                "run this there"
-            )
+        warn_of_app_values(session, variable)
 
 
 def _warn_of_app_lines(session: Session, project: Project, variables: Collection[str]) -> None:

@@ -24,6 +24,7 @@ from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_
 from ...project.current import team_manifest
 from ...results import Result
 from ...session import Session
+from ..app_variables import confirm_root_value
 from ..declaration_rules import warn_of_invalid_value
 from ..editor import Editor
 from ..labels import label_secret
@@ -52,6 +53,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
 
         session = choose_session(session, options.name)
     ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
+    confirm_root_value(session, options.name, ref)
     session.allow_protected([ref])
 
     def confirm(reason: PlatformError) -> None:

@@ -73,8 +73,10 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = resolve_for_storing(session, options.name)
     if find_project(session, ref.service) is None:
         return _store_or_generate(session, options, ref, options.value)
+    from ..app_variables import confirm_root_value
     from .declaring import PendingDeclaration
 
+    confirm_root_value(session, options.name, ref)
     # the hidden prompt comes first, so that no secret is pasted where it is visible
     value = options.value if _may_generate(options) else read_value(session, options.value, ref)
     pending = PendingDeclaration.plan(session, options.name, ref, value if isinstance(value, Secret) else None)
