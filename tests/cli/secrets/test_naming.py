@@ -137,6 +137,23 @@ def test_at_a_terminal_set_asks_whether_programs_get_it(answer: str, status: int
     assert command("run", "--", "printenv", "STRIPE_KEY").status == status
 
 
+@pytest.mark.long
+def test_at_a_terminal_the_root_asks_about_an_app_s_variable(command: CommandLine) -> None:
+    (command.directory / ".git").mkdir()
+    (command.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
+    app = command.directory / "apps/web"
+    app.mkdir(parents=True)
+    (app / "package.json").write_text("{}")
+    (app / ".env").write_text("WEB_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
+    assert command("import").status == 0
+    line = [sys.executable, "-m", "factorywager", "set", "WEB_TOKEN"]
+    terminal = Terminal(line, env={**command.env, "NO_COLOR": "1"}, directory=command.directory)
+    terminal.expect("Add a separate WEB_TOKEN at the root?")
+    terminal.type("n\n")
+    assert terminal.end() != 0
+    assert "WEB_TOKEN" not in (command.directory / "factorywager.toml").read_text()
+
+
 def test_an_entry_s_other_name_leads_to_it_for_writing_too(command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_PASSWORD=made-up\n")
     assert command("import").status == 0
