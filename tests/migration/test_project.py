@@ -157,6 +157,7 @@ def test_a_program_without_a_service_finds_what_was_migrated(
         config.resolve("leads-nowhere")
 
 
+@pytest.mark.external
 @pytest.mark.parametrize("service", [None, "local.shop"])
 def test_a_database_url_includes_the_settings_that_import_left(
     service: str | None, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path

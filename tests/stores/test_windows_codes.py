@@ -74,4 +74,4 @@ def test_a_network_logon_is_told_from_a_windows_without_credentials() -> None:
 
 
 def test_what_is_too_long_is_sent_to_the_sealed_vault() -> None:
-    assert "--mode sealed" in translate(1783).hint
+    assert "--move-projects" in translate(1783).hint

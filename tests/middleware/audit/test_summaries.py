@@ -312,7 +312,7 @@ def test_malformed_records_cause_no_traceback(monkeypatch: pytest.MonkeyPatch) -
     rests: list[tuple[Any, str]] = [
         (-1, '"of":"AAAA"'),
         (10**30, '"of":{"service":"s","names":["n"]}'),
-        (moment, '"who":[],"of":{"names":[1,"n"]}'),
+        (moment, '"who":[],"of":{"names":[1,[]]}'),
         (moment, '"of":{"reads":[1]}'),
         (moment, '"of":[1]'),
     ]

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from .....formats.json_text import blank_comments
+from .....model.settings import SOCKET
 from ..commands import ENV_FILE_OPTION, locate_dotenv_files
 from ..tree import RepositoryTree, join_paths
 from .record import BrokenStart, list_files_below
@@ -41,7 +42,7 @@ def find_editor_starts(tree: RepositoryTree, path: str) -> Iterator[BrokenStart]
             yield from _find_launch_starts(tree, path, folder.removesuffix(f"{os.sep}.vscode"), configuration)
     elif name in ("devcontainer.json", ".devcontainer.json"):
         text = json.dumps(_read_json(tree, path))
-        if "FACTORYWAGER_SOCKET" not in text:
+        if SOCKET.variable not in text:
             workspace = folder.partition(f"{os.sep}.devcontainer")[0]
             passed = re.findall(r"localEnv:(\w+)", text)
             named = locate_dotenv_files(tree, [workspace], ENV_FILE_OPTION.findall(text))
