@@ -54,6 +54,12 @@ def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> Non
     assert "the profile's DEBUG" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
 
 
+def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> None:
+    import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
+    warnings = command("check", *PRODUCTION).err
+    assert ("DEBUG: dotenv_values reads only .env; read each" in warnings, "fw export" in warnings) == (True, False)
+
+
 @pytest.mark.external
 @pytest.mark.parametrize("app", [{}, DJANGO], ids=["no loader", "Django"])
 def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, app: dict[str, str]) -> None:

@@ -122,6 +122,8 @@ def _list_problems(
                 yield (
                     f"{loader.title} reads only {where}; list each one, without a value, in the service's `environment`"
                 )
+        elif loader.ignores_environment and is_written and loader.name != "wrangler":  # the app's own code calls these
+            yield f"{loader.title} reads only {where}; read each one from the environment instead"
         elif loader.ignores_environment:
             export = f"fw export --secrets --profile {layout.profiles[-1]} --format dotenv -o FILE"
             yield f"{loader.title} reads only {where}; point it at the file that `{export}` writes"
