@@ -9,7 +9,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 
 from ..errors import ArgumentValueError, CorruptError
-from . import csv, sops
+from . import sops
 from .found import path_ends_with
 from .names import make_display_keys, redact_keys
 from .table import format_row, read_row
@@ -173,10 +173,14 @@ class SelectedColumnsFormat:
 
     def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See `csv.read`."""
+        from . import csv
+
         return csv.read(raw, file, environment, self._names)
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
         """See `csv.read_values`."""
+        from . import csv
+
         return csv.read_values(raw, file, environment, self._names)
 
 
@@ -255,7 +259,7 @@ def with_secret_fields(file_format: Format, names: Sequence[str]) -> Format:
         return file_format
     return (
         by_name(_CSV_PREFIX + format_row(names))
-        if file_format.name == csv.name
+        if file_format.name == "csv"
         else SelectedFieldsFormat(file_format, names)
     )
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..detection.indirect_values import describe_indirect_value
 from ..formats.classification import find_command_passwords, find_suspicion
 from ..matching.detector import find_possible_secrets
+from ..project.dotenv.header import HEADER
 
 if TYPE_CHECKING:
     from ..project.value_files import ValueFile
@@ -20,7 +21,7 @@ _MAX_BYTES: Final = 1 << 20  # bytes that are looked through; longer files are t
 _OPAQUE_FORMATS: Final = ("keepass", "1password", "authenticator")
 _WORD: Final = re.compile(r"""(?:(?P<name>[\w-]+)=)?(?P<value>[^\s"'=\\]+)""")
 # The line that `import` leaves for each secret. Judging those would take a tenth of `check` with 200 secrets.
-_COMMENTED_REFERENCE: Final = re.compile(rb"(?m)^# (?:export )?\w+=fw://[a-z0-9._%-]+/[a-z0-9._-]+(?=\r?$)")
+_COMMENTED_REFERENCE: Final = re.compile(rb"(?m)^# (?:export )?\w+=fw://(?:%2F|[a-z0-9._%-])+/[a-z0-9._-]+(?=\r?$)")
 
 
 class UnparsedSecret(NamedTuple):
@@ -40,6 +41,8 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
     if source.is_encrypted:
         return []
     rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
+    for line in map(str.encode, HEADER):  # its words would make the detector compile and try most of its patterns
+        rest = rest.replace(line, b" " * len(line))
     for found in source.values:
         if found.origin is None and describe_indirect_value(found.value.strip()) is not None:
             continue  # it stays, with the secret that may be a part of it

@@ -11,7 +11,8 @@ from ...formats.found import ValueOrigin
 from ...model import Ref
 from ...model.paths import identify_path
 from ...project.manifest_file import ManifestChange, find_nearest_manifest
-from ...project.needs.declaration_drafts import DeclarationDrafts, is_declarable
+from ...project.needs.declarable import is_declarable
+from ...project.needs.declaration_drafts import DeclarationDrafts
 from ..selection import list_sources
 
 if TYPE_CHECKING:

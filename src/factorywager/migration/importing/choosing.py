@@ -181,7 +181,7 @@ def _classify_op_reference(file: ImportFile, found: FoundValue, op_value: OpValu
 
 
 def _classify_line(file: ImportFile, found: FoundValue, reading: ParsedValue) -> ImportCandidate:
-    from ...project.needs.declaration_drafts import is_declarable
+    from ...project.needs.declarable import is_declarable
 
     if reading.raw_text.startswith("#") and " " in reading.raw_text:
         return ImportCandidate(file, found, reading, None, "empty", must_stay=True)  # NAME=#a comment, for most loaders

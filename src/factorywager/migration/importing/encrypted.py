@@ -22,7 +22,7 @@ from ...project.dotenv.layout import DotenvFile
 from ...project.folder_services import plan_service_record
 from ...project.manifest import conversion
 from ...project.migrated.file_records import FileTreatment
-from ...project.needs.declaration_drafts import is_declarable
+from ...project.needs.declarable import is_declarable
 from ..migrations import MigrationJob
 from ..plan import PrecomputedEdit
 from ..selection import ChosenValue

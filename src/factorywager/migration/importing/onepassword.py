@@ -152,7 +152,7 @@ def _expand(file: ImportFile, found: FoundValue, known: Mapping[str, str]) -> tu
 
 
 def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | None:
-    from ...project.needs.declaration_drafts import is_declarable
+    from ...project.needs.declarable import is_declarable
 
     if not is_declarable(op_value.name):
         return "its name is not valid in factorywager.toml"

@@ -21,13 +21,13 @@ from ...model import Ref
 from ...model.dangerous_variables import is_dangerous
 from ...model.ref import is_reserved, variable_to_entry_name
 from ...model.reference import is_reference, parse
-from ...model.settings import DELIVERED_VARIABLE
 from ...model.standard_names import name_for_variable
 from ..dotenv.file_names import parse_profile
 from ..folder_services import find_folder_service
 from ..kinds.inference import infer_type
 from ..value_files import ValueFile
-from .env_reads.env_read import VARIABLE_NAME, EnvRead, is_ambient_variable
+from .declarable import is_declarable
+from .env_reads.env_read import EnvRead, is_ambient_variable
 from .foreign_manifests import ForeignDeclaration
 
 _KEY_ORDER: Final = (
@@ -46,16 +46,6 @@ def list_dotenv_sources(prefix: str = "") -> dict[str, str]:
     A subproject passes a prefix, so that its sources differ from those of the manifests above it.
     """
     return {f"{prefix}dotenv-of-profile": _PROFILE_FILE, f"{prefix}dotenv": _BASE_FILE}
-
-
-def is_declarable(name: str) -> bool:
-    """Whether a manifest can declare a variable of this name; dotenvx, sops and `export` add data of their own."""
-    return (
-        VARIABLE_NAME.fullmatch(name) is not None
-        and not name.startswith(("DOTENV_", "sops_"))
-        and name != DELIVERED_VARIABLE
-        and not may_be_secret(name)
-    )
 
 
 class VariableDraft:
