@@ -31,11 +31,16 @@ UNCOUNTED = ("matching/anchors.py", "addons/scan/searcher.py", "model/locked.py"
 
 
 class Step(NamedTuple):
-    """A command, and the counts that may grow with the secrets. The others must stay the same."""
+    """A command, and the counts that may grow with the secrets. The others must stay the same.
+
+    Attributes:
+        max_per_secret: limits on counts, for each secret of the larger project.
+    """
 
     line: str
     growing: tuple[str, ...] = (ENTRIES, DECRYPTIONS)
     status: int = 0
+    max_per_secret: tuple[tuple[str, float], ...] = ()
 
 
 WRITES_EACH = (ENTRIES, DECRYPTIONS, STORE_CALLS)
@@ -60,7 +65,7 @@ STEPS = (
     Step("set SECRET_5 --generate --yes"),
     Step("rotate SECRET_6 --driver generated"),
     Step("delete SECRET_7"),
-    Step("team push --yes"),
+    Step("team push --yes", max_per_secret=((ENTRIES, 26), (DECRYPTIONS, 11.5))),
     # From here on, the user's values all differ from the team's.
     Step("import .env --force", WRITES_EACH),
     Step("run -- true"),
@@ -103,6 +108,9 @@ def list_excesses(step, small, large):
         before, after = small["work"].get(label, 0), large["work"].get(label, 0)
         if after > before * (MAX_GROWTH if label in step.growing else 1):
             yield f"fw {step.line}: {label} grow from {before} to {after}"
+    for label, limit in step.max_per_secret:
+        if large["work"][label] > limit * LARGE:
+            yield f"fw {step.line}: {large['work'][label]} {label}, more than {limit} for each secret"
     for function, after in large["functions"].items():
         before = small["functions"].get(function, 0)
         if after > max(before * MAX_GROWTH, MIN_CALLS) and not function.startswith(UNCOUNTED):

@@ -1,4 +1,4 @@
-"""`list_named`: the dates of a few entries, from a store that takes long to list a whole service."""
+"""Partial listings, for a store that takes long to list a whole service: a few entries, only dates, or only names."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 from ..model.operation import Verb
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from ..flow import Flow
     from ..model import Info
     from ..stores.store import Terms
@@ -26,3 +28,39 @@ def list_named(operations: Operations, service: str, names: Collection[str]) -> 
     if len(names) > _MAX_NAMES or not hasattr((yield from operations.serving(operations.terms())), "list_named"):
         return None
     return (yield from operations.administer(Verb.LIST, list_entries, service))
+
+
+def list_modified_times(
+    operations: Operations, service: str, names: Collection[str]
+) -> Flow[dict[str, datetime | None]]:
+    """Return when these entries were last written, by name. Other entries of the service may be included."""
+
+    def list_entries(store: Any, terms: Terms) -> Flow[list[Info]]:
+        found: list[Info] = yield from store.list_modified(service, terms)
+        return found
+
+    infos = yield from list_named(operations, service, names)
+    if infos is None:
+        if hasattr((yield from operations.serving(operations.terms())), "list_modified"):
+            infos = yield from operations.administer(Verb.LIST, list_entries, service)
+        else:
+            infos = yield from operations.list(service)
+    return {info.name: info.modified for info in infos}
+
+
+def list_names(operations: Operations, service: str) -> Flow[list[str]]:
+    """Return the names that `Operations.list` would, without reading dates if the store can."""
+
+    def collect_names(store: Any, terms: Terms) -> Flow[list[str]]:
+        names: set[str] = set()
+
+        def note_name(name: str) -> bool:
+            names.add(name)
+            return False  # dates are read only for the accepted names
+
+        yield from store.list_matching(service, note_name, terms)
+        return sorted(names)
+
+    if not hasattr((yield from operations.serving(operations.terms())), "list_matching"):
+        return [info.name for info in (yield from operations.list(service))]
+    return (yield from operations.administer(Verb.LIST, collect_names, service))

@@ -6,7 +6,7 @@ Taking it keeps no value, unlocks no protected secret, and runs no command. Stor
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias, cast
 
 from ..errors import CanceledError, FactoryWagerError
@@ -84,8 +84,17 @@ class Inventory:
         distinct: for each resolver's manifest, the variables whose places differ from those in every earlier one.
     """
 
-    def __init__(self, resolver: Resolver, listed: Iterable[Info] = ()) -> None:
+    def __init__(
+        self,
+        resolver: Resolver,
+        listed: Iterable[Info] = (),
+        *,
+        skipped_services: Collection[str] = (),
+        finds_protected: bool = True,
+    ) -> None:
         self.resolvers = [resolver]
+        self._skipped_services = skipped_services
+        self._finds_protected = finds_protected
         self.places: list[ValueLocation] = []
         self.distinct: dict[Manifest, list[str]] = {}
         self._seen: set[tuple[object, ...]] = set()
@@ -198,6 +207,20 @@ class Inventory:
         for name, places in new.items():
             self._add([place._replace(is_used=place is used[name], is_selected=is_selected) for place in places])
 
+    def _add_entries_of(self, resolver: Resolver, kinds: Collection[str]) -> Flow[None]:
+        """Add the entries that one folder and profile have in the stores of these kinds."""
+        manifest = resolver.manifest
+        deadline = Deadline(resolver.operations.timeout)
+        by_source: dict[str, list[Declaration]] = {}
+        for declaration in manifest.declarations.values():
+            if declaration.compose is None and declaration.foreign_entry is None:
+                for item in declaration.chain:
+                    by_source.setdefault(item.source, []).append(declaration)
+        sources = resolver.open_sources()
+        for name, declarations in by_source.items():
+            if manifest.sources[name]["kind"] in kinds:
+                self._add((yield from self._ask_source(resolver, sources[name], declarations, deadline)))
+
     def _ask_source(
         self, resolver: Resolver, source: Source, wanted: Sequence[Declaration], deadline: Deadline
     ) -> Flow[list[ValueLocation]]:
@@ -245,6 +268,8 @@ class Inventory:
             names = manifest.list_names(each, source.name)
             hidden = [get_shadowed_entry_name(names[0])] if has_dotenvs else []
             for service in source.list_services(each):
+                if service in self._skipped_services:
+                    continue
                 names_by_service.setdefault(service, {}).update(dict.fromkeys(names + hidden))
                 usual.append((each, service, names))
                 shadowed.append((each, service, hidden))
@@ -279,10 +304,11 @@ class Inventory:
         if new := [name for name in names if name not in known]:
             infos, errors = yield from self._list_service(operations, service, new)
             protected = {name for name, error in errors.items() if error.is_protected}
-            quiet = operations.locked()
-            quiet.interactive = False
-            with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
-                protected.update((yield from quiet.find_protected(service, list(infos))))
+            if self._finds_protected:
+                quiet = operations.locked()
+                quiet.interactive = False
+                with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
+                    protected.update((yield from quiet.find_protected(service, list(infos))))
             known |= dict.fromkeys(new)
             for name, info in infos.items():
                 error = None if name in protected else errors.get(name)
@@ -339,6 +365,23 @@ def take_inventory(
         inventory.close()
         raise
     return inventory
+
+
+def list_other_entries(resolver: Resolver, kinds: Collection[str]) -> Flow[list[ValueLocation]]:
+    """Find the entries of all profiles and members, except for those in the services of the resolver's manifest.
+
+    This is much less work than `take_inventory`, but the places cannot be read, and they do not say whether they are
+    used, selected or protected.
+
+    Args:
+        kinds: of the sources to search, such as ``store`` and ``team``.
+    """
+    inventory = Inventory(resolver, skipped_services=resolver.manifest.services, finds_protected=False)
+    with closing(inventory):
+        inventory._open_others()
+        for each in inventory.resolvers:
+            yield from inventory._add_entries_of(each, kinds)
+    return inventory.places
 
 
 def _identify_place(place: ValueLocation) -> object:

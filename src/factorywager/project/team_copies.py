@@ -306,13 +306,11 @@ def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
 def _read_modified_times(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, datetime | None]]:
     times: dict[Ref, datetime | None] = {}
     for service, names in _group_by_service(refs):
-        from ..operations.named_listing import list_named
+        from ..operations.named_listing import list_modified_times
 
         with suppress(FactoryWagerError):  # not every store lists its entries
-            infos = yield from list_named(operations, service, names)
-            if infos is None:
-                infos = yield from operations.list(service)
-            times |= {Ref(service, info.name): info.modified for info in infos}
+            found = yield from list_modified_times(operations, service, names)
+            times |= {Ref(service, name): modified for name, modified in found.items()}
     return times
 
 

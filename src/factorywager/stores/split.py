@@ -40,6 +40,7 @@ _ROUTED_METHODS: Final = (
     "set_each",
     "delete_many",
     "list_matching",
+    "list_modified",
     "list_named",
     "check_writable",
     "watch",
@@ -153,6 +154,11 @@ class SplitKeyring:
         if not self.is_moved(service):
             return (yield from self.keyring.list_matching(service, accepts, terms))
         return [info for info in (yield from self.vault.list(service, terms)) if accepts(info.name)]
+
+    def _list_modified(self, service: str, terms: Terms) -> Flow[Any]:
+        if not self.is_moved(service):
+            return (yield from self.keyring.list_modified(service, terms))
+        return (yield from self.vault.list(service, terms))
 
     def _list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[Any]:
         if not self.is_moved(service):

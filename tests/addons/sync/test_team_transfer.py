@@ -167,6 +167,16 @@ def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
     assert alice.transfer("push scratch") == {"scratch": "add"}
 
 
+def test_an_app_is_suggested_until_its_secrets_are_pushed(alice: Member) -> None:
+    (alice.clone / "web").mkdir()
+    alice.append(f"WEB_TOKEN=web-{OLD}\n", "web/.env")
+    alice("import web/.env")
+    alice("allow")
+    assert "run this command in web." in alice("team push --yes").err
+    Member(alice.command, alice.clone / "web", {})("team push WEB_TOKEN")
+    assert "other secrets" not in alice("team push --yes").err
+
+
 def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     alice.append("\n[profiles.staging]\n")
     alice("allow")

@@ -10,6 +10,9 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.errors import CorruptError, FactoryWagerError, UnreadableWarning
+from factorywager.flow.blocking import run
+from factorywager.operations import Operations
+from factorywager.operations.named_listing import list_named
 from factorywager.stores.team.file import TEAM_FILE_NAME, parse_line_names
 from harness import team
 from harness.command_line import CommandLine
@@ -41,6 +44,16 @@ def _change(member: Member, begins: bytes, change: Callable[[bytes], bytes]) -> 
 
 def _cut(line: bytes) -> bytes:
     return line[:-30]
+
+
+def test_a_few_entries_are_listed_as_in_the_whole_listing(alice: Member) -> None:
+    Secrets(alice.store).delete(SERVICE, "three")
+    _change(alice, b'"name":"two"', lambda line: line.replace(b'"by":"alice"', b'"by":"bob"'))
+    operations = Operations(alice.store)
+    whole = run(operations.list(SERVICE))
+    assert [(info.name, info.modified is None) for info in whole] == [("one", False), ("two", True)]
+    assert run(list_named(operations, SERVICE, ["two", "absent", "three", "one"])) == whole
+    assert run(list_named(operations, SERVICE, ["one"])) == whole[:1]
 
 
 def test_a_damaged_line_of_keys_is_named(alice: Member) -> None:

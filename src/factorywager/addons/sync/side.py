@@ -22,6 +22,7 @@ from ...model.operation import Verb
 from ...model.secret import is_protected
 from ...operations import Operations
 from ...operations.limits import PlannedEntry, require_within_limits
+from ...operations.named_listing import list_names
 from ...records.fingerprints import Fingerprints
 from ...stores.abilities import KnowsOwners, KnowsRights, Lists, Remote, Revises, RevisesMany, revised
 from ...stores.fields import ANY_OWNER
@@ -119,9 +120,9 @@ class SyncSide:
         """The keys that it has; call this before `assign_keys`."""
         terms = self.operations.terms()
         store = yield from self.operations.serving(terms)
-        infos = (yield from self.operations.list(self.service)) if isinstance(store, Lists) else []
+        names = (yield from list_names(self.operations, self.service)) if isinstance(store, Lists) else []
         return SideNames(
-            self._to_merge_names({info.name: info for info in infos}).keys(),
+            self._to_merge_names(dict.fromkeys(names)).keys(),
             (yield from prefers_variables(store, terms, self.service)),
             ignores_case(self.store, self.service),
         )

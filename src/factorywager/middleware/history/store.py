@@ -69,6 +69,7 @@ class HistoryStore:
         for capability, method in (
             ("list", self._list),
             ("list_matching", self._list_matching),
+            ("list_modified", self._list_modified),
             ("list_named", self._list_named),
             ("get_many", self._get_many),
             ("set_many", self._set_many),
@@ -113,6 +114,10 @@ class HistoryStore:
                 (yield from self._untyped_store.list_matching(service, accepts, terms)), terms
             )
         )
+
+    def _list_modified(self, service: str, terms: Terms) -> Flow[list[Info]]:
+        infos = yield from self._untyped_store.list_modified(service, terms)
+        return (yield from self._apply_backdates(infos, terms))
 
     def _apply_backdates(self, infos: Sequence[Info], terms: Terms) -> Flow[list[Info]]:
         backdates = yield from self._read_backdates(terms)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from ...errors import PlatformError
 from ...flow import Flow
 from ...model import Info, Ref
 from . import messages as api
 from .conversation import Conversation
 from .items import convert_timestamp, describe_items, identify_items, search, search_service
-from .translate import STORE
+from .translate import STORE, VanishedError, check_reply
 
 
 def list_service(conversation: Conversation, service: str | None) -> Flow[list[Info]]:
@@ -27,6 +28,29 @@ def list_named(conversation: Conversation, service: str, names: Iterable[str]) -
             yield from conversation.unlock(matches.locked)
             paths += matches.all
     return (yield from _describe_entries(conversation, paths))
+
+
+def list_modified(conversation: Conversation, service: str) -> Flow[list[Info]]:
+    """Like `list_service`, but the dates of creation may be missing.
+
+    GNOME Keyring looks an item up again for each of its properties, so this asks for one. Whenever the answers might
+    not belong to the same state of the items, all properties are read together instead.
+    """
+    connection = conversation.connection
+    since = connection.paths.position
+    paths = yield from search_service(conversation, service)
+    if not connection.daemon.signals_before_reply:
+        return (yield from _describe_entries(conversation, paths))
+    refs = yield from identify_items(connection, paths, conversation.deadline)
+    replies = yield from connection.request_all([api.item_modified(path) for path in refs], conversation.deadline)
+    try:
+        times: list[int] = [api.parse_property(check_reply(reply), "t") for reply in replies]
+    except (VanishedError, PlatformError):
+        return (yield from _describe_entries(conversation, paths))
+    if not connection.paths.is_unchanged(since):
+        return (yield from _describe_entries(conversation, paths))
+    latest = dict(sorted(zip(refs.values(), times, strict=True)))  # if several items are one entry, the last one stays
+    return [Info(*ref, STORE, None, convert_timestamp(seconds)) for ref, seconds in latest.items()]
 
 
 def list_matching(conversation: Conversation, service: str, accepts: Callable[[str], bool]) -> Flow[list[Info]]:

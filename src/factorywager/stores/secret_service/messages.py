@@ -214,6 +214,10 @@ def item_attributes(item: str) -> MethodCall:
     return _call(item, dbus.PROPERTIES, "Get", "ss", (_ITEM, "Attributes"))
 
 
+def item_modified(item: str) -> MethodCall:
+    return _call(item, dbus.PROPERTIES, "Get", "ss", (_ITEM, "Modified"))
+
+
 def item_properties(item: str) -> MethodCall:
     return _call(item, dbus.PROPERTIES, "GetAll", "s", (_ITEM,))
 

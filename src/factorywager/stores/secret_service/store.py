@@ -189,6 +189,12 @@ class SecretServiceStore:
 
         return self._run(lambda conversation: list_named(conversation, service, names), terms)
 
+    def list_modified(self, service: str, terms: Terms) -> Flow[Infos]:
+        """Like `list`, and faster, but the dates of creation may be missing."""
+        from .listing import list_modified
+
+        return self._run(lambda conversation: list_modified(conversation, service), terms)
+
     def list_matching(self, service: str, accepts: Callable[[str], bool], terms: Terms) -> Flow[Infos]:
         """List the entries with accepted names, faster than `list`.  If there is only one, it has no dates."""
         from .listing import list_matching

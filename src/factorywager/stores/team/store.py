@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import builtins
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...errors import ConflictError, CorruptError, UnreadableWarning, warn
@@ -223,8 +223,16 @@ class TeamStore:
             by_service = {}
             self._listings = state, by_service
         if service not in by_service:
-            by_service[service] = _list_infos(opened, service)
+            by_service[service] = _list_infos(opened, _list_refs(opened, service))
         return by_service[service].copy()
+
+    def list_named(self, service: str, names: Collection[str], terms: Terms) -> Flow[builtins.list[Info]]:
+        """Like `list`, for the entries with these names. No other line is decrypted."""
+        opened = yield from self._access.read(terms)
+        _warn_if_damaged(opened)
+        return _list_infos(
+            opened, [Ref(service, name) for name in {*names} if (service, name) in opened.contents.lines]
+        )
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         from ..snapshots import SnapshotWatch
@@ -268,9 +276,9 @@ def _warn_if_damaged(opened: UnlockedTeamFile) -> None:
         warn(f"{error.message}; {error.hint}", UnreadableWarning)
 
 
-def _list_infos(opened: UnlockedTeamFile, service: str | None) -> builtins.list[Info]:
+def _list_infos(opened: UnlockedTeamFile, refs: Iterable[Ref]) -> builtins.list[Info]:
     found = []
-    for ref in _list_refs(opened, service):
+    for ref in refs:
         try:
             lines = opened.current_lines(ref)
         except CorruptError:

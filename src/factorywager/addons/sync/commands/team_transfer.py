@@ -15,6 +15,7 @@ from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError, Too
 from ....model.paths import format_path
 from ....model.plurals import format_count
 from ....model.ref import describe_store, variable_to_entry_name
+from ....project.inventory import list_other_entries
 from ....project.team_file import MANUAL_SETUP_HINT
 from ....project.trust import Trust
 from ....stores.team import storage
@@ -186,11 +187,11 @@ def _summarize(
 
 def _list_other_places(session: Session, *, is_push: bool) -> list[str]:
     """Describe the profiles and apps with secrets that only the source store has, and that were not covered."""
-    project, inventory = current.project(session), current.find_inventory(session)
+    project = current.project(session)
     stored = {
         (place.operations.name, place.ref.service, place.variable): place.resolver.project
-        for place in (inventory.places if inventory else ())
-        if place.ref and place.operations and place.ref.service not in project.manifest.services
+        for place in session.run(list_other_entries(current.resolver(session), ("store", STORE)))
+        if place.ref and place.operations
     }
     source, target = (session.store, STORE) if is_push else (STORE, session.store)
     places = [each for (store, *entry), each in stored.items() if store == source and (target, *entry) not in stored]
