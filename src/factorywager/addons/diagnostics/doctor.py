@@ -387,9 +387,8 @@ def _check_other_stores(operations: Operations, settings: Settings, registry: Re
         if is_stable
         else "commands that cannot reach the keyring use the vault"
     )
-    if (
-        is_stable and keyring == CREDENTIAL_MANAGER and _has_project_secrets(in_vault or ())
-    ):  # they may be too long for it
+    # A project's secrets may be in the vault because they are too long for Credential Manager.
+    if is_stable and keyring == CREDENTIAL_MANAGER and _has_project_secrets(in_vault or ()):
         hint = "to use the vault for your projects without naming it, run `fw store init --move-projects`"
         return [Diagnosis("note", "two stores", detail, hint)]
     backup = quote_argument(os.path.join(default_vault_directory(settings), "merge.age"))

@@ -14,7 +14,7 @@ _MAX_PASSPHRASE_SIZE = 4096  # bytes
 
 
 def read_passphrase_file(path: str) -> Secret:
-    """The passphrase in a private file or a pipe, without a byte-order mark and one final line end.
+    """The passphrase in a private file or a pipe, without a byte-order mark and one final newline.
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError: it is not there, others may use it, or it is not a file.
