@@ -154,11 +154,11 @@ class Trust:
                 reason += " (each app and profile is trusted separately)"
             elif self._read_digests(project):  # 1.5.0 and earlier did not record the scopes
                 reason = "the manifest has changed since you trusted it, or you trusted another app or profile"
-            option = f" --profile {profile}" if profile else ""
+            command = f"fw allow --profile {profile}" if profile else "fw allow"
             where = f" on the branch {project.branch}" if project.branch else ""
             raise AccessDeniedError(
                 f"{describe_scope(project)}: {reason}, so {consequence}",
-                hint=f"review the manifest{where}, then run `fw allow{option}`",
+                hint=f"review the manifest{where}, then run `{command}`",
             )
 
     def _read_digests(self, project: Project) -> list[str]:

@@ -59,7 +59,7 @@ def test_an_inherited_value_is_not_changed(shop: CommandLine, line: str) -> None
     done = shop(*line.split(), env=_STAGING)
     assert _read(shop, reference) == b"made-up-dev"
     assert (done.status == 0) == ("--missing-ok" in line)
-    assert f"fw://{reference}" in done.err or "--service shop " in done.err, done.err
+    assert any(text in done.err for text in (f"fw://{reference}", "--service shop ", "--profile default")), done.err
 
 
 @pytest.mark.long

@@ -142,7 +142,8 @@ def test_variables_are_replaced_whatever_their_case(shop: WindowsShop) -> None:
     (shop.root / "other.env").write_text("Https_Proxy=http://127.0.0.1:1\nNo_Proxy=example.test\nGrpc_Proxy=x\n")
     code = (
         "names = subprocess.run('set', shell=True, capture_output=True).stdout.decode('latin-1').upper().splitlines()\n"
-        "say(get(f'{API}/user'), sorted(line.partition('=')[0] for line in names if '_PROXY=' in line))\n"
+        "names = [line.partition('=')[0] for line in names]\n"
+        "say(get(f'{API}/user'), sorted(name for name in names if name.endswith('_PROXY')))\n"
     )
     assert _said(shop, code, "--env-file", "other.env") == [ADA, ["HTTPS_PROXY", "NODE_USE_ENV_PROXY", "NO_PROXY"]]
 

@@ -96,7 +96,7 @@ def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> No
         (linked.lower(), "team push --yes"),
         (r"D:\Code\Blog", "team pull --yes"),
         (linked, "status"),
-        (linked, "scan ."),
+        (linked, "scan . --service local.blog"),
         (linked, f"run -- {computer.python} app.py"),
         ("C:\\", r"import --yes d:\code\api\.env"),
     )
@@ -138,7 +138,7 @@ def test_files_on_another_drive_can_be_named(computer: Computer) -> None:
         (here, r"import --yes D:\Code\Store\.env"),
         (here, r"inject D:\Code\template -o D:\Code\filled --force"),
         (here, r"export --secrets -o D:\Code\exported --force"),
-        (here, r"scan D:\Code\Store"),
+        (here, r"scan D:\Code\Store --service local.shop"),
         (here, r"secret migrate --list"),
         (here, r"import --undo D:\Code\Store\.env"),
         (here, rf"run --env-file D:\Code\more.env -- {computer.python} D:\Code\Store\app.py"),

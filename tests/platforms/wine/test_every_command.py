@@ -18,6 +18,7 @@ pytestmark = pytest.mark.long  # Windows starts slowly
 
 STORE = {"FACTORYWAGER_STORE": "credential-manager"}
 VALUE = "made-up-value-4711"
+LEAKED = "made-up-leak-0815"  # no other test may store it, because they all share Credential Manager
 TESTS = Path(__file__).parents[2]
 
 
@@ -72,21 +73,21 @@ def test_the_guide_s_credentials(wine: Wine) -> None:
 def _corpus(directory: Path) -> None:
     below = directory / "below"
     below.mkdir(parents=True)
-    (below / "notes.txt").write_bytes(f"first\r\nsecond\x1a {VALUE}\r\n".encode())  # no control-Z ends a file here
-    (below / "left out.txt").write_text(VALUE)
+    (below / "notes.txt").write_bytes(f"first\r\nsecond\x1a {LEAKED}\r\n".encode())  # no control-Z ends a file here
+    (below / "left out.txt").write_text(LEAKED)
     (directory / ".fwignore").write_text("below/left*\n")
     with zipfile.ZipFile(directory / "packed.zip", "w", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("inner/old.txt", VALUE)
+        archive.writestr("inner/old.txt", LEAKED)
     packed = (directory / "packed.zip").read_bytes()
     (directory / "setup.exe").write_bytes(b"MZ" + bytes(9 << 20) + packed)  # it unpacks itself
-    (directory / "large.bin").write_bytes(b"\0" * (9 << 20) + VALUE.encode())  # longer than the buffer
+    (directory / "large.bin").write_bytes(b"\0" * (9 << 20) + LEAKED.encode())  # longer than the buffer
 
 
 def test_scan_and_prove_find_what_is_left(wine: Wine, tmp_path: Path) -> None:
     env = _env("scan")
     corpus = tmp_path / "corpus"
     _corpus(corpus)
-    assert wine.factorywager("set", "token", stdin=VALUE.encode(), env=env).status == 0
+    assert wine.factorywager("set", "token", stdin=LEAKED.encode(), env=env).status == 0
     done = wine.factorywager("scan", "--json", wine.path(corpus), env=env)
     assert done.status == 20, done
     top = wine.path(corpus)

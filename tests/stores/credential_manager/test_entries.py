@@ -123,7 +123,7 @@ def test_the_longest_value_fits_and_one_byte_more_is_refused(secrets: Caller, se
     with pytest.raises(TooLongError) as caught:
         secrets.set(service, "token", "x" * (MAX_BLOB_SIZE + 1))
     assert "2,560" in caught.value.message
-    assert "--mode sealed" in caught.value.hint
+    assert "--move-projects" in caught.value.hint
     assert len(raw.read(f"{service}/token").blob) == MAX_BLOB_SIZE
 
 
