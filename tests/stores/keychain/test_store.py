@@ -233,7 +233,10 @@ def test_every_status_of_every_function_is_an_error_and_changes_nothing(
         keychain.set(failing=function, status=status)
         with pytest.raises(meaning.error) as caught:
             FUNCTIONS[function](secrets)
-        assert (caught.value.native, caught.value.hint) == (status, meaning.hint)
+        hint = meaning.hint
+        if (function, status) == ("SecItemDelete", -25244):
+            hint = f"{hint}, or run `security delete-generic-password -s {SERVICE} -a token`"
+        assert (caught.value.native, caught.value.hint) == (status, hint)
         assert (caught.value.store, caught.value.service) == ("keychain", SERVICE)
         assert caught.value.name == ("fresh" if function == "SecItemAdd" else "token")
     keychain.set(failing="")
