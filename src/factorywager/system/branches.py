@@ -81,6 +81,26 @@ def find_branch(
     return None
 
 
+def find_unmerged_branch(top: str, paths: Sequence[str]) -> Branch | None:
+    """Any local or remote-tracking branch that has one of these files and is not merged yet; a main branch if possible.
+
+    It may be a stranger's, so it is only good for a message: use `find_branch` to read a file.
+    """
+    if any("\n" in path for path in paths) or may_be_planted(os.path.join(top, ".git"), os.curdir):
+        return None
+    listing = ("for-each-ref", "--format=%(refname)", "refs/heads", "refs/remotes")
+    output = _run_git(top, *listing, "--no-merged=HEAD")
+    if output is None:  # this branch has no commit yet
+        output = _run_git(top, *listing) or b""
+    refs = [ref for ref in os.fsdecode(output).split("\n")[:-1] if not ref.endswith("/HEAD")]
+    refs.sort(key=lambda ref: ref.rpartition("/")[2] not in _TRUNKS)
+    files = [(Branch(top, ref), path) for ref in refs for path in paths]
+    names = os.fsencode("".join(f"{branch.format_blob_name(path)}\n" for branch, path in files))
+    answers = _run_git(top, "cat-file", "--batch-check=%(objecttype)", stdin=names) or b""
+    found = (branch for (branch, _), answer in zip(files, answers.split(b"\n"), strict=False) if answer == b"blob")
+    return next(found, None)
+
+
 def _run_git(top: str, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails."""
     try:

@@ -10,12 +10,13 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, TypeVar, cast
 
 from ...errors import ConflictError
-from ...flow import Flow
+from ...flow import Flow, Work
 from ...model import Ref, Secret
 from ...model.operation import Verb
 from ...operations import Operations
 from ...stores.store import Options, Store, Terms
 from ...stores.team.file import STORE
+from ...stores.team.other_branches import reject_second_team
 from ...system.git import read_committed_file
 
 if TYPE_CHECKING:
@@ -41,11 +42,14 @@ class TeamOperations:
         """This user's public key; see `TeamAdmin.key`."""
         return self._administer(Verb.INIT, lambda admin, terms: admin.key(terms))
 
-    def init(self, name: str) -> Flow[None]:
+    def init(self, name: str, *, force: bool = False) -> Flow[None]:
         """Create a team with this user as its only member.
 
+        Args:
+            force: do so even if another branch has a team file.
+
         Raises:
-            ConflictError: there is one, or its file is only lost here.
+            ConflictError: there is one, or its file is only lost here, or on another branch.
         """
 
         def init(admin: TeamAdmin, terms: Terms) -> Flow[None]:
@@ -58,6 +62,8 @@ class TeamOperations:
                     hint="run `fw team repair` to restore the file",
                     store=STORE,
                 )
+            if not (force or os.path.lexists(admin.path)):
+                yield Work(lambda: reject_second_team(admin.path), terms.deadline)
             yield from admin.init(name, terms)
 
         return self._administer(Verb.INIT, init)

@@ -100,7 +100,11 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         )
     project = current.project(session)
     if not os.path.lexists(storage.find("")):
-        raise NotFoundError(f"this project has no {TEAM_FILE_NAME}", hint="run `fw team init YOUR_NAME` to create it")
+        from ....stores.team.other_branches import find_team_branch
+
+        branch = find_team_branch(storage.find(""))
+        hint = f"run `git merge {branch}` to get it" if branch else "run `fw team init YOUR_NAME` to create it"
+        raise NotFoundError(f"this project has no {TEAM_FILE_NAME}", hint=hint)
     if not project.manifest.reads_team:
         raise ArgumentValueError(f"the manifest does not use {TEAM_FILE_NAME}", hint=MANUAL_SETUP_HINT)
 

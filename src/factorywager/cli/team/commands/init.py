@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from ....errors import FactoryWagerError, NotFoundError
 from ....model.paths import identify_path
 from ....model.ref import validate_name
-from ...options import DryRunOptions, argument
+from ...options import DryRunOptions, argument, flag
 from ...project import current
 from ...results import Result
 from ...session import Session
@@ -27,11 +27,12 @@ if TYPE_CHECKING:
 
 class Options(DryRunOptions):
     name: str = argument("NAME", "your member name")
+    force: bool = flag("--force", help="create a team even if another git branch has a team file")
 
 
 def run(session: Session, options: Options) -> Result[TeamBegun]:
     name = validate_name(options.name)
-    session.run(current_team.team(session).init(name))
+    session.run(current_team.team(session).init(name, force=options.force))
     notes = [f"{options.past_or_would('created', 'create').capitalize()} a team with {name} as its first member."]
     return Result(lambda: {"name": name, "dry_run": options.dry_run}, note=[*notes, *_connect(session, options)])
 

@@ -1,0 +1,39 @@
+"""Notice a team file that only another git branch has, so that nobody creates a second team beside it."""
+
+from __future__ import annotations
+
+import os
+
+from ...errors import ConflictError
+from ...model.paths import identify_path
+from ...model.shell import quote_argument
+from ...system.branches import find_unmerged_branch
+from ...system.repositories import find_worktree_root, list_search_path
+from . import storage
+from .file import STORE, TEAM_FILE_NAME
+
+
+def find_team_branch(path: str) -> str | None:
+    """The name of a branch that has a missing team file, quoted for the shell; ``None`` if there is none."""
+    directory, name = os.path.split(identify_path(path))
+    top = find_worktree_root(directory)
+    if top is None:
+        return None
+    folders = list_search_path(directory) if path == storage.find("") else [directory]
+    branch = find_unmerged_branch(top, [os.path.join(folder, name) for folder in folders])
+    return None if branch is None else quote_argument(branch.name)
+
+
+def reject_second_team(path: str) -> None:
+    """Call this before creating a team: git would merge the two files without a conflict, and nobody could use them.
+
+    Raises:
+        ConflictError: another branch has a team file.
+    """
+    branch = find_team_branch(path)
+    if branch is not None:
+        raise ConflictError(
+            f"a team already exists: the branch {branch} has {TEAM_FILE_NAME}",
+            hint=f"run `git merge {branch}` to get it; if that branch will never be merged, add --force",
+            store=STORE,
+        )

@@ -1,0 +1,77 @@
+"""`Colleague`: a user with a clone of a team's repository; `found_team` makes three who share two profiles."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from pathlib import Path
+
+from rules.user import User
+
+DEVELOPMENT = "dev7Qx2Lm9Rt4Kp"
+LIVE = "live5Nw8Hs3Jc6Vb"
+
+
+class Colleague(User):
+    """Works in ``~/shop``. The bare repository ``origin`` is beside the home directory."""
+
+    def __init__(self, root: Path, name: str) -> None:
+        super().__init__(root / name)
+        self.name = name
+        self.directory = self.home / "shop"
+        self.directory.mkdir(exist_ok=True)
+
+    def git(self, *lines: str) -> str:
+        """Run git with the words of each line, and return the last output."""
+        for line in lines:
+            argv = ["git", *line.split()]
+            done = subprocess.run(argv, cwd=self.directory, env=self.env, capture_output=True, timeout=60, check=False)
+            assert done.returncode == 0, done
+        return done.stdout.decode()
+
+    def clone(self) -> None:
+        self.git("clone -q ../../origin .", "config pull.rebase false")
+
+    def share(self) -> None:
+        self.git("add -A", "commit -qm change", "push -q origin HEAD")
+
+    def read_team(self) -> dict:
+        return json.loads(self.do("team list --json"))
+
+    def read_files(self) -> dict[str, bytes]:
+        """The files of the checkout, by relative path."""
+        paths = (path for path in self.directory.rglob("*") if path.is_file() and ".git" not in path.parts)
+        return {str(path.relative_to(self.directory)): path.read_bytes() for path in paths}
+
+    def push_value(self, value: str, profile: str = "production") -> None:
+        self.do(f"set API_KEY --profile {profile} --yes", value)
+        self.do(f"team push API_KEY --profile {profile}")
+
+
+def import_project(root: Path) -> Colleague:
+    """Alice, who has imported ``API_KEY`` for development and production, and pushed the manifest."""
+    alice = Colleague(root, "alice")
+    alice.git("init -q --bare -b main ../../origin", "init -q -b main", "remote add origin ../../origin")
+    alice.git("config pull.rebase false")
+    (alice.directory / ".gitignore").write_text(".env*\n")
+    (alice.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
+    (alice.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
+    alice.do("import --yes .env .env.production")
+    alice.share()
+    alice.git("branch -u origin/main")
+    return alice
+
+
+def found_team(root: Path) -> tuple[Colleague, Colleague, Colleague]:
+    """Alice has shared both values with Bob and Carol, who have no copies of their own."""
+    alice = import_project(root)
+    bob = Colleague(root, "bob")
+    carol = Colleague(root, "carol")
+    for line in ("team init alice", "team push API_KEY", "team push API_KEY --profile production"):
+        alice.do(line)
+    for colleague in (bob, carol):
+        alice.do(f"team add {colleague.name} {colleague.do('team key')}")
+    alice.share()
+    bob.clone()
+    carol.clone()
+    return alice, bob, carol
