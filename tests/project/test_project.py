@@ -183,7 +183,7 @@ def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) ->
     _write(repository / "factorywager.toml", _HEAD + "[profiles.prod]\n")
     with pytest.raises(ArgumentValueError, match="unknown profile 'prd'") as caught:
         _load(repository, "prd")
-    assert caught.value.hint == "did you mean prod?"
+    assert caught.value.hint.startswith("did you mean prod? choose from: default, prod; to create")
 
 
 @pytest.mark.parametrize(

@@ -27,6 +27,15 @@ class CommandSession(Session):
 
         return project(self)
 
+    def check_profile(self) -> None:
+        try:
+            super().check_profile()
+        except ArgumentValueError:
+            from .project.new_profile import offer_profile
+
+            if self.has_named_service or not offer_profile(self):
+                raise
+
     def tolerate_broken_manifest(self, names: Sequence[str] = ()) -> None:
         try:
             _ = self._project_services

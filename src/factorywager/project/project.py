@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
+from ..model import __version__
 from ..model.home import cache_directory
 from ..model.json_reading import read
 from ..model.named_tuple import NamedTuple
@@ -139,7 +140,7 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
         known = profiles.collect_profiles(search.list_base_layers())
         for name in selected:
             if name not in known:
-                apps = _list_apps_with_profile(start, name, environment, version)
+                apps = list_apps_with_profile(start, name, environment, version)
                 raise _build_profile_error(name, list(known), apps)
         found = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
     problems = list(dict.fromkeys(search.problems))
@@ -166,7 +167,9 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
     }
 
 
-def _list_apps_with_profile(start: str, profile: str, environment: Mapping[str, str], version: str) -> list[Project]:
+def list_apps_with_profile(
+    start: str, profile: str, environment: Mapping[str, str] = os.environ, version: str = __version__
+) -> list[Project]:
     """The apps below a folder of a monorepo that define a profile, each with that profile selected."""
     try:
         here = load_project(start, (), environment, version)
@@ -187,8 +190,10 @@ def _build_profile_error(name: str, known: Sequence[str], apps: Sequence[Project
     from .manifest.problem import suggest_similar
 
     if not apps:
-        choices = f"choose from: {', '.join(known)}; or create it with `fw import .env.NAME`, or as [profiles.NAME]"
-        return ArgumentValueError(f"unknown profile {name!r}", hint=suggest_similar(name, known) or choices)
+        create = "to create a profile, run `fw set NAME --profile NEW` at a terminal, or add it under [profiles]"
+        choices = f"choose from: {', '.join(known)}; {create}"
+        hint = " ".join(filter(None, (suggest_similar(name, known), choices)))
+        return ArgumentValueError(f"unknown profile {name!r}", hint=hint)
     folders = join_first([format_path(app.directory) for app in apps], _MAX_APPS_SHOWN)
     lines = f"`[profiles.{name}]`"
     if all(DEFAULT_PROFILE in app.manifest.profiles for app in apps):  # else it would give an app the default values

@@ -8,6 +8,8 @@ In a project set up by `fw import`, it also warns about secrets in plaintext, li
 that a stored value would override, and programs that read a dotenv file but do not get its secrets. Warnings do not
 change the exit status. A value that `fw run` cannot deliver is an error.
 
+With a profile, it names the secrets that have no value of their own there, and so use an inherited one.
+
 With `--code`, the manifest is also compared with your source code: a variable that the code reads but the manifest
 does not declare is an error, and a declared variable that appears to be unused is a warning. In a project set up by
 `fw import`, settings in the dotenv files and their examples do not need to be declared.
@@ -112,6 +114,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         session.output.warning(warning)
     differing = [] if outcomes is None else list(dict.fromkeys(current.resolver(session).differing_from_team))
     base = "" if usage is None else _find_manifest_directory(session)
+    inherited = {} if outcomes is None else _find_inherited(session, _list_present(outcomes))
     report = _CheckReport(manifest, outcomes, due, groups, usage, base, differing, warnings)
     summary = report.summarize(len(names), failed=failure is not None)
     summary += f"; also checked {format_count(count, 'app')}" if count else ""
@@ -119,10 +122,10 @@ def run(session: Session, options: Options) -> Result[Checked]:
         failure.message = summary  # the lines above it have the details
     failure = failure or delivery_error
     return Result(
-        report.document,
+        lambda: report.document(inherited),
         table=report.table() if options.verbose else None,
         text=adapt_program_name("\n".join(map(escape_text, report.lines(verbose=options.verbose)))) or None,
-        note=() if failure is not None else f"{summary}.",
+        note=[*_describe_inherited(inherited), *(() if failure is not None else (f"{summary}.",))],
         failure=failure,
     )
 
@@ -152,6 +155,32 @@ def _check_members(session: Session, warnings: list[str], *, offline: bool) -> t
             wipe_outcomes(outcomes)
             member.close()
     return count, None
+
+
+def _find_inherited(session: Session, names: Sequence[str]) -> dict[str, str]:
+    """The secrets whose stored value belongs to a profile that the selected one inherits from, each with its name."""
+    resolver = current.resolver(session)
+    manifest = resolver.manifest
+    selected = session.settings.profiles
+    parents = [profile for profile in manifest.profiles[:-1] if profile not in selected]
+    if not parents:
+        return {}
+    from ...project.inventory import take_inventory
+
+    secrets = [name for name in names if manifest.declarations[name].secret]
+    inherited = {}
+    for place in session.run(take_inventory(resolver, secrets, everywhere=False)).places:
+        if place.is_used and place.ref is not None and place.ref.service in manifest.services:
+            profile = manifest.find_profile(place.ref.service)
+            if profile in parents:
+                inherited[place.variable] = profile
+    return inherited
+
+
+def _describe_inherited(inherited: Mapping[str, str]) -> Iterator[str]:
+    for profile in dict.fromkeys(inherited.values()):
+        names = [name for name, parent in inherited.items() if parent == profile]
+        yield f"Inherited from the profile {profile}: {_join_first_few(names)}."
 
 
 def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
@@ -322,7 +351,7 @@ class _CheckReport:
         for warning in self._warnings:
             yield Annotation("warning", None, warning)
 
-    def document(self) -> Checked:
+    def document(self, inherited: Mapping[str, str]) -> Checked:
         return {
             "schema_version": 1,
             "project": self._manifest.project,
@@ -332,6 +361,7 @@ class _CheckReport:
             else [self._describe_variable(*each) for each in self._outcomes.items()],
             "groups": self._groups,
             "differs_from_team": self._differing,
+            "inherited": list(inherited),
             "warnings": self._warnings,
             "undeclared": None
             if self._undeclared is None

@@ -14,7 +14,7 @@ from ...model.ref import variable_to_entry_name
 from ...project.dotenv.lines import get_shadowed_entry_name
 from ...project.location import MANIFEST_NAME
 from ...project.manifest.team_source import add_team_source
-from ...project.manifest.writing import UneditableManifestError, add_declarations, set_keys
+from ...project.manifest.writing import UneditableManifestError, add_declarations, add_profile, set_keys
 from ...project.manifest_file import ManifestChange
 from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
 
@@ -97,7 +97,7 @@ def _begin_manifest(target: ImportTarget) -> str:
 def _add_profiles(text: str, table_path: tuple[str, ...], target: ImportTarget, profiles: Sequence[str | None]) -> str:
     for profile in dict.fromkeys(profiles):
         if profile is not None and profile not in target.manifest_tables.get("profiles", {}):
-            text = set_keys(text, (*table_path, "profiles", profile), {"inherits": ["default"]})
+            text = add_profile(text, profile, table_path)
     return text
 
 

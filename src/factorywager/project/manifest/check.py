@@ -20,6 +20,11 @@ DURATION_PATTERN: Final = re.compile(r"[1-9][0-9]{0,5}(s|m|h|d|w)")
 _MODE: Final = re.compile(r"0?[0-7]{3}")
 
 
+def is_valid_name(name: str) -> bool:
+    """Whether a profile or a source may have this name."""
+    return _NAME.fullmatch(name) is not None
+
+
 def check_grammar(tree: ManifestTree) -> Iterator[ManifestProblem]:
     """The problems that one file has by itself."""
     project = tree.values.get("project")

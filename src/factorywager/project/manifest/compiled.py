@@ -236,6 +236,10 @@ class Manifest:
         at = services.index(service)
         return services[at - at % len(self.profiles)]
 
+    def find_profile(self, service: str) -> str:
+        """The active profile to which one of `services` belongs."""
+        return self.profiles[-1 - self.services.index(service) % len(self.profiles)]
+
     def _add_profiles(self, services: Sequence[str]) -> list[str]:
         """Return each service's name in each active profile, highest precedence first."""
         return [

@@ -191,6 +191,11 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
     return text
 
 
+def add_profile(text: str, name: str, parent_tables: Sequence[str] = ()) -> str:
+    """The text of a file with a new profile, which inherits from the default one; raises as `set_keys`."""
+    return set_keys(text, (*parent_tables, "profiles", name), {"inherits": ["default"]})
+
+
 def _replace_value(text: str, path: tuple[str, ...], new_value: Any) -> Iterator[str]:
     """Yield the text with a key's value replaced, once for each position at which the old value may end."""
     walk = TomlWalk(text)

@@ -68,6 +68,14 @@ class StatusFinding(TypedDict):
     detail: str
 
 
+class ListedProfile(TypedDict):
+    """One profile of the project."""
+
+    name: str
+    selected: bool
+    restricted: Annotated[bool, Schema(description="whether it has its own team file and members")]
+
+
 class StatusReport(TypedDict):
     """The entries of a store or a project that need attention."""
 
@@ -78,3 +86,4 @@ class StatusReport(TypedDict):
     warnings: Annotated[list[str], Schema(description="warnings about dotenv files, git hooks and backup timers")]
     unknown: Annotated[list[str], Schema(description="checks that could not be completed, with the reason")]
     backup: Annotated[Timestamp | None, Schema(description="when this store was last backed up on this computer")]
+    profiles: Annotated[list[ListedProfile], Schema(description="the project's profiles; empty outside a project")]

@@ -10,6 +10,8 @@ copies. Exits with 21 if a source could not be read, or part of a PATH could not
 
 It warns when a host still has an old value from `fw push`, and when a backup timer has saved nothing for three days.
 
+It lists the project's profiles, and marks the selected one and those that `fw team restrict` has restricted.
+
 `--html` writes a report that you can share: it has names and dates, but no values. `--json` also lists the secrets
 that have no expiry or rotation date.
 """
@@ -19,6 +21,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ....cli.options import DryRunOptions, ReadingOptions, flag, option, parse_output_path, remaining
+from ....cli.project.profile_list import describe_profiles, list_profiles
 from ....cli.results import Result, Table
 from ....cli.session import Session
 from ....cli.statuses import EXIT_SCAN_INCOMPLETE
@@ -60,6 +63,7 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
         session.output.warning(warning)
     gaps = [] if report is None else describe_gaps(coverage(report))
     scanned = [f"The scan skipped {', '.join(gaps)}."] if gaps else []
+    profiles = list_profiles(session)
     written = []
     if options.html is not None:
         from ..overview.page import check_page_path, render_html, write_page
@@ -81,10 +85,13 @@ def run(session: Session, options: Options) -> Result[StatusReport]:
             "warnings": list(overview.warnings),
             "unknown": list_unchecked(overview),
             "backup": format_iso(overview.saved),
+            "profiles": [
+                {"name": each.name, "selected": each.is_selected, "restricted": each.is_restricted} for each in profiles
+            ],
         },
         summary=format_summary(overview),
         table=Table(("SECRET", "PROBLEM", "DETAILS"), _build_rows(overview)) if attention_items else None,
-        note=[*scanned, *list_notes(overview, verbose=options.verbose), *written],
+        note=[*scanned, *describe_profiles(profiles), *list_notes(overview, verbose=options.verbose), *written],
         status=EXIT_SCAN_INCOMPLETE if overview.failures or (report is not None and report.has_gaps) else 0,
     )
 

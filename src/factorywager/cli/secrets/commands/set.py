@@ -12,6 +12,9 @@ In a project, NAME can be a variable such as API_TOKEN, which `fw run` then pass
 to factorywager.toml; at a terminal you are asked first. In `.env`, its empty, sample or missing line becomes a link to
 the stored value. If `fw run` would still pass another value, a warning says why. Use `--service` to store the secret
 elsewhere, for example in the service shared by all projects (`com.factorywager.cli`).
+
+If `--profile` names a profile that does not exist, you are asked whether to create it. With `--yes`, or without a
+terminal, that is an error.
 """
 
 from __future__ import annotations

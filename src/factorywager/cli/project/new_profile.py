@@ -1,0 +1,80 @@
+"""Offer to create the profile that ``--profile`` names, for the commands that store values in it."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from ...errors import ConflictError, FactoryWagerError
+from ...model.paths import identify_path
+from ...model.suggestions import suggest_name
+from ...project.manifest.check import is_valid_name
+from ...project.manifest.writing import UneditableManifestError, add_profile
+from ...project.manifest_file import find_nearest_manifest
+from ...project.project import list_apps_with_profile
+from ...system.files.reading import STDIN
+from ...system.terminal.prompts import is_in_foreground
+from . import current
+
+if TYPE_CHECKING:
+    from ...project.project import Project
+    from ..session import Session
+
+_STORING_COMMANDS: Final = ("set", "edit", "import")
+_UNATTENDED_OPTIONS: Final = ("yes", "dry_run", "json", "undo")  # with these, an unknown profile stays an error
+
+
+def offer_profile(session: Session) -> bool:
+    """Ask whether to add the selected profile to the manifest, and return whether it was added.
+
+    Raises:
+        ConflictError, AccessDeniedError: the answer was yes, but the manifest cannot be changed.
+    """
+    name = session.settings.profiles[-1] if session.settings.profiles else ""
+    project = _find_project_without(session, name) if is_valid_name(name) and _may_ask(session) else None
+    if project is None:
+        return False
+    similar = suggest_name(name, project.profiles)
+    guess = f" Did you mean {similar}?" if similar else ""
+    question = f"There is no profile {name}, only {', '.join(project.profiles)}.{guess} Create {name}?"
+    if not os.isatty(0):
+        _wait_for_input(session.options.timeout)
+    if not session.prompts.confirm(question):
+        return False
+    file = find_nearest_manifest(identify_path(project.directory), project.root)
+    try:
+        file.plan_change(add_profile(file.text, name, file.parent_tables)).write()
+    except UneditableManifestError as error:
+        raise ConflictError(f"{file.display_path}: {error}", hint=f"add the profile {name} manually") from None
+    session.output.note(
+        f"Created the profile {name} in {file.display_path}. It inherits the default values that it does not set."
+    )
+    return True
+
+
+def _may_ask(session: Session) -> bool:
+    options = session.options
+    if session.command not in _STORING_COMMANDS or any(getattr(options, each, False) for each in _UNATTENDED_OPTIONS):
+        return False
+    if STDIN in getattr(options, "files", ()):  # standard input has the values, also for a person
+        return session.interactive and os.isatty(2) and is_in_foreground()
+    return session.can_prompt_at_terminal
+
+
+def _find_project_without(session: Session, name: str) -> Project | None:
+    """The project, if it is valid, and all that it lacks is this profile."""
+    try:
+        project = current.load_project(session, session.settings.profiles[:-1])
+    except FactoryWagerError:
+        return None
+    is_taken = name.casefold() in map(str.casefold, project.profiles)  # some stores ignore case
+    # At the root of a monorepo, a new profile could change what an app's profile of that name inherits.
+    return None if is_taken or project.branch or list_apps_with_profile(project.directory, name) else project
+
+
+def _wait_for_input(seconds: float) -> None:
+    """Let the program before the pipe finish its own prompts, so that it does not get the answer to ours."""
+    import select
+
+    if os.name != "nt":
+        select.select([0], [], [], seconds)

@@ -1,0 +1,131 @@
+"""Creating a profile with `--profile NEW`, listing the profiles, and what `check` says that one inherits."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.terminal import Terminal, at_terminal
+
+pytestmark = pytest.mark.external
+
+MANIFEST = '# Ours.\n[project]\nname = "p"\n\n[profiles]\nstaging = {}  # on fly\n\n[secrets]\nTOKEN = {}\nOTHER = {}\n'
+PYPROJECT = '[project]\nname = "x"\n\n[tool.factorywager.project]\nname = "p"\n\n[tool.factorywager.secrets.TOKEN]\n'
+USAGE_ERROR = 2
+
+
+@pytest.fixture
+def manifest(command: CommandLine):
+    file = command.directory / "factorywager.toml"
+    file.write_text(MANIFEST)
+    return file
+
+
+def create_profile(command: CommandLine, name: str = "qa") -> None:
+    terminal = at_terminal(command, "set", "TOKEN", "--profile", name)
+    terminal.expect(f"Create {name}? [y/N]: ")
+    terminal.type("y\n")
+    terminal.expect("Value for TOKEN: ")
+    terminal.type("for-qa\n")
+    assert terminal.end() == 0, terminal.screen
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("factorywager.toml", MANIFEST),
+        ("factorywager.toml", '[project]\r\nname = "p"\r\n[profiles.staging]\r\n[secrets.TOKEN]\r\n'),
+        ("pyproject.toml", f"{PYPROJECT}\n# Style.\n[tool.ruff]\nline-length = 99\n"),
+    ],
+)
+def test_set_creates_the_profile_and_keeps_every_line(command: CommandLine, name: str, text: str) -> None:
+    file = command.directory / name
+    file.write_bytes(text.encode())
+    command("set", "TOKEN", stdin=b"for-development")
+    command("allow")
+    create_profile(command)
+    assert command("get", "TOKEN", "--profile", "qa").out == b"for-qa\n"
+    assert command("get", "TOKEN").out == b"for-development\n"
+    lines = iter(file.read_bytes().decode().splitlines(keepends=True))
+    assert all(line in lines for line in text.splitlines(keepends=True))
+    assert "already allowed" in command("allow").err
+
+
+@pytest.mark.long
+def test_an_app_of_a_monorepo_gets_the_profile_itself(command: CommandLine, manifest) -> None:
+    assert command.shell("git init -q").status == 0
+    command.directory /= "web"
+    command.directory.mkdir()
+    (command.directory / "factorywager.toml").write_text('[project]\nname = "web"\n')
+    create_profile(command)
+    assert manifest.read_text() == MANIFEST
+    assert command("get", "TOKEN", "--profile", "qa").out == b"for-qa\n"
+
+
+@pytest.mark.parametrize("answer", ["\n", pytest.param("\x04", marks=pytest.mark.long)])
+def test_a_typo_gets_a_suggestion_and_creates_nothing(command: CommandLine, manifest, answer: str) -> None:
+    terminal = at_terminal(command, "set", "TOKEN", "--profile", "stagin")
+    terminal.expect("only default, staging. Did you mean staging? Create stagin? [y/N]: ")
+    terminal.type(answer)
+    assert terminal.end() == USAGE_ERROR
+    assert manifest.read_text() == MANIFEST
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "variables"),
+    [
+        ("set TOKEN", {"FACTORYWAGER_PROFILE": "qa"}),
+        ("set TOKEN --profile qa --yes", {}),
+        ("set TOKEN --profile qa --dry-run", {}),
+        ("set TOKEN --profile qa --no-input", {}),
+        ("set TOKEN --profile qa,qb", {}),
+        ("set TOKEN --profile Staging", {}),
+        ("set TOKEN --profile a/b", {}),
+        ("delete TOKEN --profile qa", {}),
+        ("import --undo --profile qa", {}),
+    ],
+)
+def test_other_unknown_profiles_are_errors_at_a_terminal(command: CommandLine, manifest, line, variables) -> None:
+    terminal = at_terminal(command, *line.split(), **variables)
+    assert terminal.end() == USAGE_ERROR
+    assert "unknown profile" in terminal.screen
+    assert manifest.read_text() == MANIFEST
+
+
+def test_a_script_is_told_the_profiles_and_how_to_add_one(command: CommandLine, manifest) -> None:
+    done = command("set", "TOKEN", "--profile", "stagin", stdin=b"made-up")
+    assert done.status == USAGE_ERROR
+    assert "did you mean staging? choose from: default, staging; to create a profile, run" in done.err
+
+
+@pytest.mark.long
+def test_a_piped_import_asks_on_the_terminal(command: CommandLine, manifest) -> None:
+    script = f"echo TOKEN=Zq81mmTTa0291kkP | {sys.executable} -m factorywager import - --profile qa"
+    terminal = Terminal(["/bin/sh", "-c", script], env=command.env, directory=command.directory)
+    terminal.expect("Create qa? [y/N]: ")
+    terminal.type("y\n")
+    assert terminal.end() == 0, terminal.screen
+    assert command("get", "TOKEN", "--profile", "qa").out == b"Zq81mmTTa0291kkP\n"
+    assert command("get", "TOKEN").status != 0
+
+
+def test_status_lists_the_profiles(command: CommandLine, manifest) -> None:
+    assert "Profiles: default (selected), staging.\n" in command("status").err
+    assert json.loads(command("status", "--json", "--profile", "staging").out)["profiles"] == [
+        {"name": "default", "selected": False, "restricted": False},
+        {"name": "staging", "selected": True, "restricted": False},
+    ]
+
+
+def test_check_names_the_inherited_secrets(command: CommandLine, manifest) -> None:
+    manifest.write_text(MANIFEST.replace("staging = {}", 'staging = { inherits = ["default"] }'))
+    for line in ("set TOKEN", "set OTHER", "set TOKEN --profile staging"):
+        command(*line.split(), stdin=b"made-up")
+    done = command("check", "--profile", "staging", "--json")
+    assert done.err == "Inherited from the profile default: OTHER.\np: 2 variables, no problems found.\n"
+    assert json.loads(done.out)["inherited"] == ["OTHER"]
