@@ -8,12 +8,13 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import FactoryWagerError
+from ..errors import AccessDeniedError, FactoryWagerError
 from ..flow import Flow
 from ..model import Ref, Secret
 from ..model.partial_values import PartialValues
 from ..model.ref import variable_to_entry_name
 from ..model.reference import format_reference
+from ..model.secret import is_protected
 from ..model.settings import Settings
 from ..operations import Operations
 from ..stores.team.file import STORE, TEAM_FILE_NAME
@@ -51,11 +52,13 @@ class TeamDifference(NamedTuple):
         detail: a clause that says so, with the commands that resolve it.
         is_outdated: whether the user's entry is an unchanged copy of a previous version of the team's value, which
             replaces it.
+        is_unreadable: whether the team's value has a merge conflict or is damaged.
     """
 
     pair: EntryPair
     detail: str
     is_outdated: bool = False
+    is_unreadable: bool = False
 
 
 class TeamCopies:
@@ -102,7 +105,8 @@ class TeamCopies:
             FactoryWagerError: a store cannot be read; for the team file, only if it has one of these variables.
         """
         pairs = [pair for each in declarations for pair in self.list_pairs(each)]
-        team_values = yield from read_entries(self.team, (pair.team for pair in pairs))
+        errors: dict[Ref, FactoryWagerError] = {}
+        team_values = yield from read_entries(self.team, (pair.team for pair in pairs), errors)
         shared = {pair.name for pair in pairs if pair.team in team_values}
         own: dict[Ref, Secret | None] = {}
         try:
@@ -112,7 +116,8 @@ class TeamCopies:
             own |= yield from read_entries(self.own, (pair.own for pair in pairs if pair.name in shared))
             used = {pair.name: pair for pair in reversed(pairs) if pair.own in own}
             both = [pair for pair in reversed(used.values()) if pair.team in team_values]
-            same = {pair: team_values[pair.team] == own[pair.own] for pair in both if own[pair.own] is not None}
+            both = [pair for pair in both if not isinstance(errors.get(pair.team), AccessDeniedError)]
+            same = {pair: team_values[pair.team] == own[pair.own] for pair in both if _is_plain(own[pair.own])}
         finally:
             wipe_entries(own)
             wipe_entries(team_values)
@@ -124,11 +129,17 @@ class TeamCopies:
         dates = yield from self._read_dates([pair for pair in both if not same.get(pair)])
         changes = self.compare_dates(dates)
         protected = yield from self.find_protected(dates)
-        return [
-            self._describe(pair, dates[pair], changed, is_protected=pair in protected, is_sure=pair in same)
-            for pair, changed in changes.items()
-            if pair in same or (pair in protected and changed != "neither")
-        ]
+        found = []
+        for pair, changed in changes.items():
+            if pair.team in errors:
+                from .team_conflicts import describe_unreadable
+
+                detail = describe_unreadable(pair.name, errors[pair.team], self._hints)
+                found.append(TeamDifference(pair, detail, changed == "team", is_unreadable=True))
+            elif pair in same or (pair in protected and changed != "neither"):
+                is_locked = pair in protected
+                found.append(self._describe(pair, dates[pair], changed, is_protected=is_locked, is_sure=pair in same))
+        return found
 
     def find_inherited(self, declarations: Iterable[Declaration]) -> Flow[list[EntryPair]]:
         """Return the pairs in which the team has a profile's own value, and the user's store could only inherit one.
@@ -286,13 +297,21 @@ class TeamCopies:
         return TeamDifference(pair, f"{subject} {differs} from {TEAM_FILE_NAME}{newer}; {'; '.join(suggestions)}")
 
 
-def read_entries(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret | None]]:
-    """The values of those entries that exist; ``None`` for one that is damaged, locked or has a merge conflict."""
+def read_entries(
+    operations: Operations, refs: Iterable[Ref], errors: dict[Ref, FactoryWagerError] | None = None
+) -> Flow[dict[Ref, Secret | None]]:
+    """The values of those entries that exist; ``None`` for one that is damaged, locked or has a merge conflict.
+
+    Args:
+        errors: gets the reason for each ``None``.
+    """
     found: dict[Ref, Secret | None] = {}
     for service, names in _group_by_service(refs):
         values: PartialValues[Secret] = yield from operations.get_readable(service, names)
         found |= {Ref(service, name): value for name, value in values.items()}
         found |= {Ref(service, name): None for name in values.unreadable}
+        if errors is not None:
+            errors.update({Ref(service, name): error for name, error in values.unreadable.items()})
     return found
 
 
@@ -301,6 +320,11 @@ def wipe_entries(values: Mapping[Ref, Secret | None]) -> None:
     for value in values.values():
         if value is not None:
             value.wipe()
+
+
+def _is_plain(value: Secret | None) -> bool:
+    """Whether a value can be compared. `fw push` reads protected ones in their encrypted form."""
+    return value is not None and not is_protected(value)
 
 
 def _read_modified_times(operations: Operations, refs: Iterable[Ref]) -> Flow[dict[Ref, datetime | None]]:

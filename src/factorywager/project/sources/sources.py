@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
+from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, FactoryWagerError, NotFoundError, warn
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
@@ -23,6 +23,7 @@ from .store_source import StoreSource
 if TYPE_CHECKING:
     from ...stores.choice import StoreChoice
     from ...system.programs import ProjectCommandRunner
+    from ..hints import HintBuilder
     from ..project import Project
     from .lease_source import LeaseProvider
     from .search import ChainLookup
@@ -151,6 +152,9 @@ class ProjectSources:
         The team's value replaces an outdated copy, and a value that the profile only inherits.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
+        for lookup in lookups.values():
+            if lookup.failure is not None and lookup.failure.store == "team":
+                lookup.failure = self._add_resolve_hint(lookup.failure)
         declarations = [
             each.declaration
             for each in lookups.values()
@@ -169,7 +173,8 @@ class ProjectSources:
             found = yield from copies.find_differences(each for each in declarations if each.variable not in inherited)
         except FactoryWagerError:  # a user who is no member works with values of their own
             return []
-        for each in found:
+        warned = [each for each in found if not (each.is_outdated and each.is_unreadable)]
+        for each in warned:  # the others fail below
             warn(each.detail, BestPracticeWarning)
         replaced = {each.pair: "has an outdated copy of the team's value" for each in found if each.is_outdated}
         for pair, reason in (replaced | dict.fromkeys(inherited.values(), "has only an inherited value")).items():
@@ -177,9 +182,24 @@ class ProjectSources:
             if lookup.value is not None:
                 lookup.value.wipe()
             lookup.tried.append(SourceAttempt(lookup.place or "", reason))
-            lookup.value = yield from shared.require(pair.team)
             lookup.source, lookup.place, lookup.failure = team, team.describe_location(lookup.declaration), None
-        return [each.pair.name for each in found]
+            try:
+                lookup.value = yield from shared.require(pair.team)
+            except ConflictError as error:
+                lookup.value = None
+                lookup.failure = self._add_resolve_hint(error)
+        return [each.pair.name for each in warned]
+
+    def _add_resolve_hint(self, error: FactoryWagerError) -> FactoryWagerError:
+        from ..team_conflicts import add_resolve_hint
+
+        return add_resolve_hint(error, self._hints)
+
+    @cached_property
+    def _hints(self) -> HintBuilder:
+        from ..hints import HintBuilder
+
+        return HintBuilder(self._settings or Settings.current())
 
     def may_reach(self, ref: Ref) -> bool:
         """Whether references in the manifest and in the environment may lead there.

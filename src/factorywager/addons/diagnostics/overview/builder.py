@@ -246,6 +246,7 @@ class OverviewBuilder:
         operations = self.subject.operations if is_here else self.subject.another(STORE)
         try:
             team = yield from TeamOperations(operations).status()
+            yield from self._load_conflicts(operations, [ref for ref, _ in team.conflicts])
             if resolver is not None and not is_here:
                 yield from self._compare_with_team(operations)
         except FactoryWagerError as error:  # in a clone of somebody who is no member yet
@@ -260,6 +261,16 @@ class OverviewBuilder:
         ]
         self._add(replaced=[*self.overview.replaced, *known])
 
+    def _load_conflicts(self, team: Operations, refs: Sequence[Ref]) -> Flow[None]:
+        """Warn of merge conflicts, also to a member who has no copy of these secrets."""
+        from ....project.team_conflicts import describe_unreadable
+        from ....project.team_copies import read_entries, wipe_entries
+
+        errors: dict[Ref, FactoryWagerError] = {}
+        wipe_entries((yield from read_entries(team, refs, errors)))
+        found = [describe_unreadable(self.overview.get_label(ref), errors[ref], self._hints) for ref in errors]
+        self._add(warnings=[*self.overview.warnings, *found])
+
     def _compare_with_team(self, team: Operations) -> Flow[None]:
         """Secrets whose value in the team file is not the user's, and leaks that were noted for that file."""
         from ....operations.leaks import list_leaks_from_metadata
@@ -269,7 +280,7 @@ class OverviewBuilder:
         for manifest, variables in self._manifests.items():
             copies = TeamCopies(manifest, self.subject.operations, team, self.subject.store)
             found = yield from copies.find_differences(manifest.declarations[name] for name in variables)
-            differing |= {each.pair.own: each.detail for each in found}
+            differing |= {each.pair.own: each.detail for each in found if not each.is_unreadable}
             self._differing_in_team.update(each.pair.team for each in found)
         self._add(differing=list(differing.items()))
         leaks = yield from list_leaks_from_metadata(team, (yield from team.list()))
@@ -282,7 +293,7 @@ class OverviewBuilder:
         from ....migration.importing.dotenv_warnings import find_dotenv_warnings
 
         try:
-            self._add(warnings=(yield from find_dotenv_warnings(resolver)))
+            self._add(warnings=[*self.overview.warnings, *(yield from find_dotenv_warnings(resolver))])
         except ArgumentValueError as error:  # an app's manifest
             self.record_failure("the dotenv files", error)
 
