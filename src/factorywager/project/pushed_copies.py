@@ -71,6 +71,7 @@ def describe_record(record: PushRecord, open_resolver: Callable[[], Resolver]) -
 
 def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
     from .local_values import are_comparable, read_local_values
+    from .older_checkout import find_older_variables
 
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
@@ -78,10 +79,17 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
     skipped = {name for name in record.secrets if name in declared and _may_run_command(resolver, name)}
     names = [name for name in record.secrets if name in declared and name not in skipped]
     values = yield from read_local_values(resolver, names, key)
-    wipe_outcomes({name: each.outcome for name, each in values.items()})
+    try:
+        older = yield from find_older_variables(resolver, values, record.secrets)
+    finally:
+        wipe_outcomes({name: each.outcome for name, each in values.items()})
     found: dict[str, list[str]] = {}
+    unknown: dict[str, list[str]] = {}  # by advice
     for name, pushed in record.secrets.items():
         local = values.get(name)
+        if name in older:
+            unknown.setdefault(older[name], []).append(name)
+            continue
         if name in skipped or (local is not None and local.fingerprint == pushed.fingerprint):
             continue
         if local is None or is_removed(local, pushed.origin, pushed.fingerprint):
@@ -93,7 +101,10 @@ def _compare_record(resolver: Resolver, record: PushRecord) -> Flow[list[str]]:
         else:
             text = "may have an old value of {}; run `fw push` to be sure"
         found.setdefault(text, []).append(name)
-    return [f"{record.label} {text.format(', '.join(names))}" for text, names in found.items()]
+    return [
+        *(f"{record.label} {text.format(', '.join(names))}" for text, names in found.items()),
+        *(f"{record.label} was not checked for {', '.join(names)}: {advice}" for advice, names in unknown.items()),
+    ]
 
 
 def _may_run_command(resolver: Resolver, name: str) -> bool:

@@ -66,6 +66,20 @@ def read_committed_file(path: str, deadline: Deadline) -> Flow[bytes | None]:
     return None if finished.status else finished.output
 
 
+def parse_blobs(output: bytes) -> dict[str, bytes]:
+    """The contents of each blob in the output of ``git cat-file --batch``, without those that are missing."""
+    contents = {}
+    begin = 0
+    while (newline := output.find(b"\n", begin)) >= 0:
+        header = output[begin:newline].split()
+        begin = newline + 1
+        if header[-1].isdigit():
+            end = begin + int(header[-1])
+            contents[header[0].decode()] = output[begin:end]
+            begin = end + 1
+    return contents
+
+
 def is_tracked(path: str, deadline: Deadline) -> Flow[bool]:
     """Whether git tracks a file, even if it is not there."""
     return (yield from _ask_about_file(path, deadline, "--literal-pathspecs", "ls-files", "--error-unmatch")) == 0

@@ -30,11 +30,11 @@ from ...project.dotenv.committed_examples import (
     CommittedExamples,
     format_blob_names,
     may_be_real,
-    parse_blobs,
     parse_example_blobs,
 )
 from ...project.dotenv.file_names import is_dotenv_example
 from ...project.location import is_within
+from ...system.git import parse_blobs
 from ...system.repositories import find_worktree_root
 from .exclusions import CommittedRules
 from .finding import Findings

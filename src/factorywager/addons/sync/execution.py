@@ -38,6 +38,7 @@ class ChangePlan(NamedTuple):
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
         labels, twins: see `spellings.MatchedSpellings`.
         synced: the entries that have a last synced state.
+        older_checkout: the advice for each entry about which a newer checkout knows more.
     """
 
     changes: Sequence[EntryChange]
@@ -46,6 +47,7 @@ class ChangePlan(NamedTuple):
     labels: Mapping[str, str] = MappingProxyType({})
     twins: Mapping[str, str] = MappingProxyType({})
     synced: Collection[str] = ()
+    older_checkout: Mapping[str, str] = MappingProxyType({})
 
     def label(self, name: str) -> str:
         """What the user calls an entry: in a project, its variable."""

@@ -20,6 +20,7 @@ Verdict: TypeAlias = Literal[
     "protected",
     "unreadable",
     "ambiguous",  # stored under more than one name
+    "older",  # a newer checkout knows more about it
 ]
 
 
@@ -63,6 +64,12 @@ class Transfer(NamedTuple):
         if is_ahead or self.force:
             return "update" if is_ahead else "overwrite"
         return "conflict" if is_conflict else "behind"
+
+    def is_held_when_older(self, verdict: Verdict) -> bool:
+        """Whether a verdict, or its advice, would be wrong in a checkout that is older than one the user has used."""
+        if verdict == "missing":
+            return self.is_named
+        return verdict != "unchanged" and not (self.force and self.choose_action(verdict))
 
     def choose_action(self, verdict: Verdict) -> SyncAction | None:
         """Return the write that a verdict needs, if any."""

@@ -14,6 +14,7 @@ from ...model import Ref
 from ...model.ref import SYNCS_SERVICE
 from ...operations import Operations
 from ...project.known_copies import forget_copy
+from ...project.project import Project
 from ...project.team_copies import EntryPair, TeamCopies
 from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
 from ...records.journal import Journal, Stage
@@ -33,6 +34,7 @@ from .merging import (
     merge,
     resolve_conflicts,
 )
+from .older_checkout import find_older_changes, hold_older
 from .record import JOURNAL_KIND, AppliedChange, SyncAttempt
 from .remote import SyncRemote
 from .side import ABSENT, SideState, SyncSide
@@ -81,6 +83,7 @@ class Syncer:
         now: seconds since 1970.
         project: its declared names; without a project, only equal names are the same entry.
         copies: if the other store is the project's team file; they know what was equal between two runs.
+        checkout: the project; nothing is deleted that only its other branches declare.
     """
 
     def __init__(
@@ -91,7 +94,9 @@ class Syncer:
         now: int,
         project: ProjectNames | None = None,
         copies: TeamCopies | None = None,
+        checkout: Project | None = None,
     ) -> None:
+        self._checkout = checkout
         self._copies = copies
         self.pairing = remote
         self._project = project
@@ -302,7 +307,10 @@ class Syncer:
         times = (
             ((yield from here.read_modified_times()), (yield from there.read_modified_times())) if consent.newer else ()
         )
-        if chosen is not None:
+        outdated = yield from find_older_changes(found, (here, there), self._checkout)
+        if chosen is None:
+            found = hold_older(found, outdated, consent)
+        else:
             found = apply_choices(found, chosen)
             consent = SyncConsent(deletions=sum(change.action.deletes for change in found))
         changes = detect_renames(resolve_conflicts(found, consent, *times))
@@ -314,7 +322,8 @@ class Syncer:
         for side in (here, there):
             for deletes in (False, True):
                 changes = yield from _hold_forbidden(changes, side, is_push=side is there, deletes=deletes)
-        return ChangePlan(changes, seal, older, self._spellings.labels, self._spellings.twins, {*known}), comparison
+        spellings = self._spellings
+        return ChangePlan(changes, seal, older, spellings.labels, spellings.twins, {*known}, outdated), comparison
 
     def _find_equal_since(
         self, comparison: _Comparison, here: SyncSide, there: SyncSide

@@ -16,7 +16,7 @@ from ...errors import PlatformError
 from ...formats.classification import find_suspicion, rate_randomness
 from ...model.paths import make_relative_path
 from ...system.files.reading import decode_file_text
-from ...system.git import git_command
+from ...system.git import git_command, parse_blobs
 from ...system.processes import RunProcess
 from ...system.repositories import find_worktree_root
 from .file_names import is_dotenv_example
@@ -101,20 +101,6 @@ def parse_example_blobs(listing: bytes) -> dict[str, str]:
 def format_blob_names(blobs: Iterable[str]) -> bytes:
     """The standard input of `READ_BLOBS`."""
     return "".join(f"{blob}\n" for blob in dict.fromkeys(blobs)).encode()
-
-
-def parse_blobs(output: bytes) -> dict[str, bytes]:
-    """The contents of each blob in the output of `READ_BLOBS`, without those that a partial clone lacks."""
-    contents = {}
-    begin = 0
-    while (newline := output.find(b"\n", begin)) >= 0:
-        header = output[begin:newline].split()
-        begin = newline + 1
-        if header[-1].isdigit():
-            end = begin + int(header[-1])
-            contents[header[0].decode()] = output[begin:end]
-            begin = end + 1
-    return contents
 
 
 def _run_git(top: str, deadline: Deadline, *arguments: str, stdin: bytes | None = None) -> Flow[bytes]:

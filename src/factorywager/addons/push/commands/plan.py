@@ -16,7 +16,17 @@ if TYPE_CHECKING:
 
 Action: TypeAlias = Literal["add", "update", "delete", "unchanged", "skip"]
 SkipReason: TypeAlias = Literal[
-    "exists", "changed", "removed", "inherited", "environment", "dotenv", "file", "lease", "missing", "unsupported"
+    "exists",
+    "changed",
+    "removed",
+    "inherited",
+    "environment",
+    "dotenv",
+    "file",
+    "lease",
+    "missing",
+    "unsupported",
+    "older",
 ]
 
 
@@ -58,14 +68,28 @@ _BORROWED: Final = {
 
 
 def plan_step(
-    name: str, local: LocalValue | None, pushed: PushedSecret | None, listing: Listing | None, request: PushRequest
+    name: str,
+    local: LocalValue | None,
+    pushed: PushedSecret | None,
+    listing: Listing | None,
+    request: PushRequest,
+    older: str | None = None,
 ) -> PushStep | None:
     """Return the step for a secret, or ``None`` if there is nothing to do or to say.
 
     Args:
         local: ``None`` if the variable is not a secret that may be pushed.
         listing: ``None`` if the host cannot list its secrets, so that the record has to do.
+        older: the advice, if the user has seen a newer value or declaration; see `find_older_variables`.
     """
+    if older is not None and not (request.force and name in request.only):
+        return PushStep(name, "skip", "older", older)
+    return _compare_with_host(name, local, pushed, listing, request)
+
+
+def _compare_with_host(
+    name: str, local: LocalValue | None, pushed: PushedSecret | None, listing: Listing | None, request: PushRequest
+) -> PushStep | None:
     is_present = pushed is not None if listing is None else name in listing
     stamp = None if listing is None else listing.get(name)
     conflict = None

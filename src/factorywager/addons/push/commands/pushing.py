@@ -9,6 +9,7 @@ from ....errors import ArgumentValueError, ConflictError, FactoryWagerError, Pla
 from ....project.delivery import list_deliverable
 from ....project.hints import format_project_command
 from ....project.local_values import LocalValue, are_comparable, read_local_values
+from ....project.older_checkout import find_older_variables
 from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 from ....project.pushed_copies import open_target_resolver
 from ....records.pushes import PushedSecret, PushRecord, PushRecords
@@ -17,7 +18,7 @@ from ..hosts import HOSTS, Listing
 from .plan import PushRequest, PushStep, plan_step
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
 
     from ....cli.session import Session
     from ....project.resolver import Resolver
@@ -42,6 +43,7 @@ class Push:
         self._session, self._request = session, request
         self._resolver: Resolver | None = None
         self._values: dict[str, LocalValue] = {}
+        self._older: dict[str, str] = {}
         self._listing: Listing | None = None
 
     def close(self) -> None:
@@ -56,6 +58,7 @@ class Push:
         self._values = self._session.run(read_local_values(resolver, self._select_names(resolver), key))
         outcomes = {name: each.outcome for name, each in self._values.items()}
         _require_readable(resolver, {name: each for name, each in outcomes.items() if not each.is_protected})
+        self._older = self._find_older(self._values)
         locked = [name for name, each in outcomes.items() if each.is_protected]
         self._session.allow_protected(resolver.list_entries([*locked, *self.host.tokens]))
 
@@ -67,12 +70,7 @@ class Push:
         """
         self._client = HostClient(self.host, self.record.root, self._read_tokens(), self._session.options.timeout)
         self._listing = self._list_secrets()
-        names = self._request.only or [*self._values, *self.record.secrets]
-        planned = (
-            plan_step(name, self._values.get(name), self.record.secrets.get(name), self._listing, self._request)
-            for name in dict.fromkeys(names)
-        )
-        steps = [step for step in planned if step is not None]
+        steps = self._plan_steps()
         sent = [step.name for step in steps if step.action in ("add", "update")]
         if sent and not self._request.force:
             self._require_same_destination()
@@ -80,6 +78,19 @@ class Push:
             for name, outcome in self._unlock(locked).items():
                 self._values[name] = self._values[name]._replace(outcome=outcome)
         self.steps = [self._check_value(step) if step.action in ("add", "update") else step for step in steps]
+
+    def _plan_steps(self) -> list[PushStep]:
+        request, pushed = self._request, self.record.secrets
+        planned = (
+            plan_step(name, self._values.get(name), pushed.get(name), self._listing, request, self._older.get(name))
+            for name in dict.fromkeys(request.only or [*self._values, *pushed])
+        )
+        return [step for step in planned if step is not None]
+
+    def _find_older(self, values: Mapping[str, LocalValue]) -> dict[str, str]:
+        assert self._resolver is not None
+        expected = self._request.only or self.record.secrets
+        return self._session.run(find_older_variables(self._resolver, values, expected))
 
     def require_unchanged_host(self) -> None:
         """Fail if somebody changed one of the secrets while the user was reading the plan."""

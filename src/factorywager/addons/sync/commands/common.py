@@ -92,7 +92,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
         project = list_project_names(manifest)
         is_team = remote.store == "team" and manifest.reads_team
         copies = TeamCopies(manifest, session.operations, other, session.settings.named_store) if is_team else None
-        syncs = Syncer(session.operations, other, remote, int(time.time()), project, copies)
+        syncs = Syncer(session.operations, other, remote, int(time.time()), project, copies, current.project(session))
         try:
             yield syncs
         finally:

@@ -58,12 +58,13 @@ class TeamPlanner:
 
     def __init__(self, session: Session, transfer: Transfer, resources: ExitStack) -> None:
         self._session, self._transfer = session, transfer
-        self._manifest = manifest = current.project(session).manifest
+        project = current.project(session)
+        self._manifest = manifest = project.manifest
         team = resources.enter_context(closing(session.open_store(STORE)))
         self._copies = copies = TeamCopies(manifest, session.operations, team, session.settings.named_store)
         names, now = list_project_names(manifest), int(time.time())
         self.syncers = [
-            resources.enter_context(closing(Syncer(session.operations, team, remote, now, names, copies)))
+            resources.enter_context(closing(Syncer(session.operations, team, remote, now, names, copies, project)))
             for remote in _list_remotes(manifest, copies)
         ]
         self.undeclared: list[str] = []
@@ -85,7 +86,7 @@ class TeamPlanner:
             chosen = [found[name] for name in dict.fromkeys(self._match_name(name, found) for name in names)]
         else:
             chosen = [each for each in found.values() if each.verdict != "missing" and self._is_included(each)]
-        return [each._replace(reason=self._explain_skip(each)) for each in chosen]
+        return [each._replace(reason=each.reason or self._explain_skip(each)) for each in chosen]
 
     def _compare_service(self, syncer: Syncer) -> Iterator[PlannedSecret]:
         session, copies, remote = self._session, self._copies, syncer.pairing
@@ -111,7 +112,11 @@ class TeamPlanner:
                 verdict = "ambiguous"
             elif verdict == "missing" and self._transfer.prune and self._is_deleted_copy(pair):
                 verdict = "delete"
-            yield PlannedSecret(pair, syncer, change, verdict)
+            advice = plan.older_checkout.get(change.name)
+            if advice is not None and self._transfer.is_held_when_older(verdict):
+                yield PlannedSecret(pair, syncer, change, "older", advice)
+            else:
+                yield PlannedSecret(pair, syncer, change, verdict)
 
     def _judge_protected(self, change: EntryChange, changed: ChangedSide) -> Verdict:
         """Compare a protected entry by its dates, because its value is locked."""

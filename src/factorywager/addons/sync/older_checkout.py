@@ -1,0 +1,45 @@
+"""Withhold the changes that would only be made because the checkout is older than the stores."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from .merging import EntryChange, SyncAction, SyncConsent
+from .side import ABSENT
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...project.project import Project
+    from .side import SyncSide
+
+
+def find_older_changes(
+    changes: Sequence[EntryChange], sides: Sequence[SyncSide], project: Project | None
+) -> Flow[dict[str, str]]:
+    """Return the advice for each entry that is not in sync, and about which a newer checkout knows more."""
+    yield from ()
+    found: dict[str, str] = {}
+    deletions = [each.name for each in changes if _may_delete(each)]
+    if project is not None and deletions:
+        from ...project.newer_declarations import find_newer_declarations
+
+        found |= find_newer_declarations(project, deletions)
+    return found
+
+
+def hold_older(changes: Sequence[EntryChange], older: Mapping[str, str], consent: SyncConsent) -> list[EntryChange]:
+    """Withhold these changes, unless the user has chosen a side as for a conflict."""
+
+    def hold(change: EntryChange) -> EntryChange:
+        if change.name not in older or change.held is not None:
+            return change
+        if change.name in consent.here or change.name in consent.there:
+            return change._replace(action=SyncAction.CONFLICT)
+        return change._replace(held=older[change.name])
+
+    return [hold(change) for change in changes]
+
+
+def _may_delete(change: EntryChange) -> bool:
+    return change.action.deletes or (change.action is SyncAction.CONFLICT and ABSENT in change.sides)

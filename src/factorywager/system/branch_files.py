@@ -1,0 +1,63 @@
+"""Read the versions that some files have on other branches and in the history, with a fixed number of git calls."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from ..model.paths import identify_path, make_relative_path
+from .branches import _TRUNKS as TRUNKS
+from .branches import Branch
+from .branches import _run_git as run_git
+from .git import parse_blobs
+
+_BLOB_IDS: Final = slice(2, 4)  # in a line of `git log --raw`: the file before and after
+
+
+def read_unmerged_versions(top: str, paths: Sequence[str]) -> dict[bytes, Branch]:
+    """Return the contents of these files on the branches that the checkout has not merged.
+
+    Each comes with one branch that has it: a main branch, or else the latest one. They are in that order too.
+    """
+    options = ("--no-merged=HEAD", "--sort=-committerdate", "--format=%(if)%(symref)%(then)%(else)%(refname)%(end)")
+    refs = run_git(top, "for-each-ref", *options, "refs/heads", "refs/remotes") or b""
+    branches = [Branch(top, ref) for ref in os.fsdecode(refs).split("\n") if ref]
+    branches.sort(key=lambda branch: branch.name.removeprefix("origin/") not in TRUNKS)
+    files = [(branch, path) for branch in branches for path in paths]
+    names = _join_lines(branch.format_blob_name(path) for branch, path in files)
+    answers = run_git(top, "cat-file", "--batch-check=%(objecttype) %(objectname)", stdin=names) if files else None
+    owners: dict[str, Branch] = {}
+    for (branch, _), answer in zip(files, (answers or b"").split(b"\n"), strict=False):
+        if answer.startswith(b"blob "):
+            owners.setdefault(answer.removeprefix(b"blob ").decode(), branch)
+    return {contents: owners[blob] for blob, contents in _read_blobs(top, owners).items()}
+
+
+def read_past_versions(top: str, revisions: Sequence[str], paths: Sequence[str]) -> list[bytes]:
+    """Return the contents that these files have had up to these revisions, as far as the clone has the history."""
+    relative = [make_relative_path(path, top).replace(os.sep, "/") for path in paths]
+    options = ("--format=", "--raw", "--root", "--no-abbrev", "--no-renames", "--full-history")
+    changes = run_git(top, "--literal-pathspecs", "log", *options, *revisions, "--", *relative) or b""
+    rows = (line.split() for line in os.fsdecode(changes).split("\n") if line.startswith(":"))
+    blobs = [blob for row in rows for blob in row[_BLOB_IDS]]
+    latest = [f"{revision}:{path}" for revision in revisions for path in relative]  # a merge lists no changes
+    return list(_read_blobs(top, dict.fromkeys([*blobs, *latest])).values())
+
+
+def list_other_worktrees(top: str) -> list[str]:
+    """Return the folders of the repository's other worktrees."""
+    lines = os.fsdecode(run_git(top, "worktree", "list", "--porcelain") or b"").split("\n")
+    folders = (identify_path(line.removeprefix("worktree ")) for line in lines if line.startswith("worktree "))
+    return [folder for folder in folders if folder != identify_path(top)]
+
+
+def _read_blobs(top: str, names: Iterable[str]) -> dict[str, bytes]:
+    """Return the contents of those objects that exist, by their IDs."""
+    request = _join_lines(names)
+    output = run_git(top, "cat-file", "--batch", stdin=request) if request else None
+    return parse_blobs(output or b"")
+
+
+def _join_lines(lines: Iterable[str]) -> bytes:
+    return os.fsencode("".join(f"{line}\n" for line in lines))

@@ -1,0 +1,119 @@
+"""A variable that only another branch has declared is not "removed", so nothing prunes it."""
+
+from __future__ import annotations
+
+import subprocess
+
+import pytest
+
+from factorywager.model import __version__
+from factorywager.project.newer_declarations import find_newer_declarations
+from factorywager.project.project import load_project
+
+pytestmark = pytest.mark.external
+
+HEAD = '[project]\nname = "shop"\n[secrets.KEPT]\n'
+TARGET = "github --only KEPT --only ADDED --yes"
+
+
+def git(folder, *lines):
+    identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.com")
+    for line in lines:
+        subprocess.run(["git", *identity, *line.split()], cwd=folder, check=True, capture_output=True, timeout=60)
+
+
+def commit(folder, text, name="factorywager.toml"):
+    (folder / name).parent.mkdir(exist_ok=True)
+    (folder / name).write_text(text)
+    git(folder, "add -A", "commit -m change")
+
+
+def find(folder, *names):
+    return find_newer_declarations(load_project(str(folder), (), {}, __version__), names or ["ADDED"])
+
+
+@pytest.fixture
+def repository(tmp_path):
+    folder = tmp_path / "repository"
+    folder.mkdir()
+    git(folder, "init -b main")
+    return folder
+
+
+@pytest.mark.parametrize("name", ["factorywager.toml", "pyproject.toml"])
+def test_only_a_variable_that_was_never_declared_is_newer(repository, name):
+    def declare(text):
+        commit(repository, text.replace("[", "[tool.factorywager.") if name == "pyproject.toml" else text, name)
+
+    declare(f"{HEAD}[secrets.REMOVED]\n")
+    git(repository, "branch old")
+    declare(f'{HEAD}[secrets.REMOVED]\n[secrets.ADDED]\n[secrets.NAMED]\nname = "entry"\n# MENTIONED\n')
+    git(repository, "switch old")
+    declare(f"{HEAD}# ADDED\n")
+    found = find(repository, "KEPT", "ADDED", "added", "entry", "REMOVED", "MENTIONED", "ADD")
+    assert list(found) == ["ADDED", "added", "entry"]
+    assert "`git merge main`" in found["ADDED"]
+
+
+def test_a_squashed_branch_does_not_keep_a_variable(repository):
+    commit(repository, HEAD)
+    git(repository, "switch -c feature")
+    commit(repository, f"{HEAD}[secrets.ADDED]\n")
+    git(repository, "switch main", "merge --squash feature", "commit -m squashed")
+    (repository / "factorywager.toml").write_text(HEAD)
+    assert not find(repository)
+    commit(repository, HEAD)
+    assert not find(repository)
+
+
+def test_another_app_s_manifest_does_not_count(repository):
+    commit(repository, HEAD)
+    commit(repository, '[project]\nname = "api"\n[secrets.ADDED]\n', "api/factorywager.toml")
+    commit(repository, '[project]\nname = "web"\n', "web/factorywager.toml")
+    git(repository, "branch old")
+    commit(repository, '[project]\nname = "web"\n[secrets.ADDED]\n', "web/factorywager.toml")
+    git(repository, "switch old")
+    assert find(repository / "web")
+    assert not find(repository)
+
+
+def test_a_worktree_s_uncommitted_declaration_counts(repository):
+    commit(repository, HEAD)
+    git(repository, "worktree add ../second")
+    (repository / "factorywager.toml").write_text(f"{HEAD}[secrets.ADDED]\n")
+    assert "worktree" in find(repository.with_name("second"))["ADDED"]
+
+
+def test_a_shallow_clone_compares_the_branches_that_it_has(repository, monkeypatch):
+    commit(repository, HEAD)
+    git(repository, "branch old")
+    commit(repository, f"{HEAD}[secrets.ADDED]\n")
+    git(repository.parent, f"clone --depth 1 --no-single-branch --branch old {repository.as_uri()} shallow")
+    assert "`git merge origin/main`" in find(repository.with_name("shallow"))["ADDED"]
+    monkeypatch.setenv("PATH", str(repository))  # which has no git
+    assert not find(repository.with_name("shallow"))
+
+
+@pytest.mark.long
+def test_an_older_branch_prunes_nothing(shop):
+    git(shop.root, "init -b main")
+    commit(shop.root, HEAD)
+    git(shop.root, "branch old")
+    commit(shop.root, f"{HEAD}[secrets.ADDED]\n")
+    for name in ("KEPT", "ADDED"):
+        shop.fw(f"set {name}", stdin=f"value-of-{name}")
+    shop.fw(f"push {TARGET}")
+
+    git(shop.root, "switch old")
+    status = " ".join(shop.fw("status").split())
+    assert "`git merge main`" in status
+    assert "--prune" not in status
+    assert shop.plan("--check", 20)["ADDED"] == "older"
+    assert shop.plan("--prune --force --yes", 22)["ADDED"] == "older"
+    assert "ADDED" in shop.values
+
+    git(shop.root, "merge main")
+    assert set(shop.plan("--check").values()) == {"unchanged"}
+    commit(shop.root, HEAD)
+    assert shop.plan("--prune --yes")["ADDED"] == "delete"
+    assert "ADDED" not in shop.values
