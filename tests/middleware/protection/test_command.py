@@ -275,7 +275,7 @@ def test_what_cannot_be_protected_is_rejected(fw: Fw, store: Store, monkeypatch:
     monkeypatch.setattr("factorywager.stores.vault.entries.MAX_VALUE_SIZE", 100)
     assert "encryption makes a value larger" in fw("protect", name, "--passphrase-file", "phrase")[2]
     monkeypatch.setenv("FACTORYWAGER_BROKER", "1")
-    assert "behind the broker" in fw("protect", "--undo", name)[2]
+    assert "is disabled under `fw agent run`" in fw("protect", "--undo", name)[2]
     assert read_stored(store, *KEY) == VALUE
     assert run(Operations(store).list(PROTECTION_SERVICE)) == []
 

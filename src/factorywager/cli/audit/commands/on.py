@@ -12,8 +12,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....errors import AccessDeniedError
 from ....middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
 from ....model.ref import describe_store, escape_text
+from ....model.settings import is_behind_broker
 from ...options import DryRunOptions, flag
 from ...results import Result
 from ...session import Session
@@ -30,17 +32,29 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[AuditState]:
     from ....middleware.audit.switching import get_log_directory, turn_on
+    from ....middleware.audit.writing import read_log_state
 
     chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
     flags = sum((switch for switch, is_set in chosen.items() if is_set), 0)
-    state = session.run(turn_on(session.operations, flags))
     path = get_log_directory()
+    if is_behind_broker():
+        _reject_weaker_flags(read_log_state(path), flags)
+    state = session.run(turn_on(session.operations, flags))
     verb = options.past_or_would("turned on", "turn on").capitalize()
     note = (
         f"{verb} audit logging in {escape_text(path)} (its key is in {describe_store(state.store)}). View it with "
         "`fw audit show`."
     )
     return Result(lambda: build_state_document(state, path), note=note)
+
+
+def _reject_weaker_flags(state: LogState | None, flags: int) -> None:
+    """The new options replace the earlier ones, so omitting one would turn it off."""
+    if state is not None and state.flags & ON and state.flags & (REQUIRED | DURABLE) & ~flags:
+        raise AccessDeniedError(
+            "turning off --required or --durable is disabled under `fw agent run`",
+            hint="run it in another terminal; if you are an agent, ask the user to do so",
+        )
 
 
 def build_state_document(state: LogState, path: str) -> AuditState:

@@ -23,7 +23,7 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Literal
 
-from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, NotFoundError
+from ....errors import ArgumentValueError, CorruptError, NotFoundError
 from ....formats.age.keys import PrivateKey
 from ....middleware.protection.envelope import Envelope, encrypt_value
 from ....middleware.protection.keys import KeyRecords
@@ -34,7 +34,6 @@ from ....model.paths import identify_path
 from ....model.plurals import format_count
 from ....model.ref import escape_text
 from ....model.secret import is_protected
-from ....model.settings import is_behind_broker
 from ....operations.limits import PlannedEntry, require_within_limits
 from ....system.files import lock
 from ....system.files.private import make_private_directory
@@ -84,11 +83,6 @@ def run(session: Session, options: Options) -> Result[Protection]:
         )
     if not (selects or options.add_key or options.rekey):
         return _list_protected(session, options)
-    if is_behind_broker():
-        raise AccessDeniedError(
-            "protection cannot be changed behind the broker",
-            hint="run this command in your own terminal; if you are an agent, ask the user to do so",
-        )
     refs = select_project(session) if options.project else select_named(session, options.names)
     if options.dry_run:
         return _change(session, options, refs)
