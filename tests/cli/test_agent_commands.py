@@ -45,6 +45,7 @@ DISABLED_OPTIONS = {
     "migrate": "--undo",
     "adopt": "--store",
     "integrate": "--undo",
+    "team init": "--force",
     "team pull": "--store",
     "vault init": "--move-projects --undo --yes",
     "vault restore": "--store",
