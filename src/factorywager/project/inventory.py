@@ -20,6 +20,7 @@ from .manifest.compiled import READ_ONLY_KINDS, Declaration, Manifest
 from .outcome import wipe_outcomes
 from .sources.source import Source
 from .sources.store_source import StoreSource
+from .sources.team_precedence import ProfileEntries
 
 if TYPE_CHECKING:
     from ..operations import Operations
@@ -199,11 +200,16 @@ class Inventory:
         for variable, chain in chains.items():
             found[variable] += [place for source in chain for place in by_source.get((source, variable), ())]
         by_variable = {each.variable: [*found[each.variable], *_find_lines(resolver, each)] for each in wanted}
+        failed = [place.declaration for places in by_variable.values() for place in places if _is_failed_team(place)]
+        unreadable = ProfileEntries(resolver.project, resolver.settings, failed)
         for name, places in by_variable.items():
             entries = [place for place in places if place.kind == "store" and (place.ref or place.error)]
-            resolver.dotenv.record_entries(name, [place.ref.service if place.ref else None for place in entries])
+            services = [place.ref.service if place.ref else None for place in entries]
+            if (team_service := unreadable.find_service(name)) is not None:
+                services.append(team_service)
+            resolver.dotenv.record_entries(name, services)
         new = self._keep_distinct(resolver, by_variable)
-        used = yield from _choose_used(resolver, new)
+        used = yield from _choose_used(resolver, new, unreadable)
         for name, places in new.items():
             self._add([place._replace(is_used=place is used[name], is_selected=is_selected) for place in places])
 
@@ -388,6 +394,12 @@ def _identify_place(place: ValueLocation) -> object:
     return place.description if place.operations is None else (place.operations.name, place.ref)
 
 
+def _is_failed_team(place: ValueLocation) -> bool:
+    if place.error is None or place.source is None:
+        return False
+    return bool(place.resolver.manifest.sources[place.source.name]["kind"] == "team")
+
+
 def _find_caller_value(resolver: Resolver, declaration: Declaration) -> Iterator[ValueLocation]:
     """Yield the caller's variable if it wins over every source, as it did over the imported file."""
     if resolver.dotenv.read_caller_value(declaration.variable) is not None:
@@ -416,7 +428,7 @@ def _find_lines(resolver: Resolver, declaration: Declaration) -> Iterator[ValueL
 
 
 def _choose_used(
-    resolver: Resolver, by_variable: Mapping[str, Sequence[ValueLocation]]
+    resolver: Resolver, by_variable: Mapping[str, Sequence[ValueLocation]], unreadable: ProfileEntries
 ) -> Flow[dict[str, ValueLocation | None]]:
     """Return the place that `run` takes each variable from, among those in one folder and profile."""
     used: dict[str, ValueLocation | None] = {}
@@ -424,6 +436,8 @@ def _choose_used(
     shared: dict[tuple[Operations, Operations], list[tuple[ValueLocation, ValueLocation]]] = {}
     for name, places in by_variable.items():
         usable = _list_usable(resolver, places)
+        if usable and usable[0].ref and unreadable.overrides(name, usable[0].ref.service):
+            usable = [each for each in usable if each.kind == "env" or _is_failed_team(each)]
         first = used[name] = next(iter(usable), None)
         team = next((each for each in usable[1:] if each.operations and each.operations.name == "team"), None)
         if first and first.operations and first.operations.name != "team" and team and team.operations:

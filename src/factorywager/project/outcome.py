@@ -9,7 +9,7 @@ from ..errors import AccessDeniedError, FactoryWagerError
 from ..model import Secret
 from ..model.named_tuple import NamedTuple
 from .manifest.compiled import Declaration
-from .sources.source import SourceAttempt
+from .sources.source import ONLY_INHERITED, SourceAttempt
 
 
 class ValueStatus(StrEnum):
@@ -66,6 +66,11 @@ class ValueOutcome(NamedTuple):
     def is_present(self) -> bool:
         """Whether it has a value, readable or protected."""
         return self.value is not None or self.is_protected
+
+    @property
+    def has_skipped_inherited(self) -> bool:
+        """Whether the user's store has a value that the profile does not get, because the team has the profile's."""
+        return any(each.why == ONLY_INHERITED for each in self.tried)
 
     @property
     def state(self) -> str:

@@ -80,6 +80,12 @@ class Project(NamedTuple):
             path = os.path.join(user_home() or "", path[2:])
         return os.path.normpath(os.path.join(self.manifest.directory("sources", source) or self.root, path))
 
+    def locate_team_file(self) -> str:
+        """The main team file that its sources read, which may not be there."""
+        from ..stores.team import storage
+
+        return storage.find(self.root) if self.branch else storage.find_nearest(self.directory)
+
     @property
     def source_files(self) -> list[str]:
         """The files that its sources read, whether they are there or not."""

@@ -449,7 +449,7 @@ class Resolver:
         if unlock and any(lookup.failure is not None and lookup.failure.is_protected for lookup in found.values()):
             yield from self._sources.unlock_values(found.values(), deadline)
         if self.manifest.reads_team:
-            self.differing_from_team += yield from self._sources.compare_with_team(found, deadline)
+            self.differing_from_team += yield from self._sources.compare_with_team(search, found, deadline)
         if any(lookup.value is not None and _has_reference(lookup.value) for lookup in found.values()):
             from .sources.references import expand_references
 

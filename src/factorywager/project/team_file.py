@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
+from functools import cached_property
 from typing import Final
 
 from ..errors import ConflictError, FactoryWagerError
 from ..formats.toml_writing import format_toml_value
 from ..model import Ref
 from ..stores.team import storage
-from ..stores.team.file import STORE, TEAM_FILE_NAME, decode_team_file
+from ..stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
 from .manifest.compiled import Manifest
 from .manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
 from .manifest.writing import UneditableManifestError
@@ -38,6 +39,29 @@ def connect_team_file(directory: str, *, dry_run: bool = False) -> str:
         raise ConflictError(f"{file.display_path}: {error}", hint=MANUAL_SETUP_HINT) from None
     file.plan_change(text).write(dry_run=dry_run)
     return file.display_path
+
+
+class TeamFileIndex:
+    """The names in a team's files, which are not encrypted.
+
+    Args:
+        place: see `storage.find`.
+    """
+
+    def __init__(self, place: str) -> None:
+        self._path = storage.find(place)
+
+    def may_have(self, ref: Ref) -> bool:
+        """Whether the team has an entry, or its file cannot tell."""
+        contents = self._contents
+        return contents is None or bool(contents.damaged) or bool(contents.current_lines(ref, ""))
+
+    @cached_property
+    def _contents(self) -> TeamFileContents | None:
+        try:
+            return decode_team_file(storage.read(self._path))
+        except FactoryWagerError:
+            return None
 
 
 def list_team_entries() -> list[Ref]:

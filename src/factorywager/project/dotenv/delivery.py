@@ -121,7 +121,7 @@ class DotenvDelivery:
         for name, outcome in outcomes.items():
             if dotenv.is_from_file(outcome):
                 self._from_files.add(name)
-            if outcome.is_present or dotenv.find_fallback(name, self.router.is_loaded) is None:
+            if dotenv.is_settled(outcome) or dotenv.find_fallback(name, self.router.is_loaded) is None:
                 kept[name] = self._relax_if_absent(outcome)
         return kept
 

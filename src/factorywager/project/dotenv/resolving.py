@@ -50,6 +50,7 @@ class DotenvSources:
         self._declarations = manifest.declarations
         self._environment = environment if os.name == "nt" else dict(environment)  # os.environ is slow to say no
         self._profiles = manifest.profiles
+        self._has_profile = list(self._profiles) != [DEFAULT_PROFILE]
         top = find_worktree_root(project.root) or project.root
         self.layouts = [
             DotenvLayout(table, top, [get_current_directory(), *manifest.members]) for table in manifest.dotenvs
@@ -109,6 +110,13 @@ class DotenvSources:
         is_callers = outcome.source in (_CALLER, f"env (${outcome.name})")
         return outcome.value is not None and not is_callers and not self.is_from_file(outcome)
 
+    def is_settled(self, outcome: ValueOutcome) -> bool:
+        """Whether no other file's line may stand in for a variable: it has a value, or a profile's unreadable entry."""
+        if outcome.error is None or outcome.is_protected:
+            return outcome.is_present
+        layout = self.layout_by_variable.get(outcome.name)
+        return layout is not None and layout.is_overridden_by_entry(outcome.name)
+
     def find_overriding_file(self, name: str) -> DotenvFile | None:
         """The file whose line a program gets in place of the stored value, even if that line is empty."""
         layout = self.layout_by_variable.get(name)
@@ -161,7 +169,7 @@ class DotenvSources:
         Args:
             files_first: see `Resolver.resolve_all`.  Without it, a profile's line still replaces an inherited value.
         """
-        if len(self._profiles) > 1:
+        if self._has_profile:
             from .profiles import find_own_entries
 
             yield from find_own_entries(resolver, [each.variable for each in declarations])
@@ -183,7 +191,7 @@ class DotenvSources:
             services: those that have one; ``None`` for a store that failed.  In a developer's checkout, that counts as
                 an entry of the selected profile, so that the error is shown instead of a development value.
         """
-        if len(self._profiles) == 1 or (layout := self.layout_by_variable.get(name)) is None:
+        if not self._has_profile or (layout := self.layout_by_variable.get(name)) is None:
             return
         strongest_first = list(reversed(self._profiles))
         profile_by_service = dict(zip(self._manifest.services_of(name), cycle(strongest_first)))
@@ -265,7 +273,7 @@ class DotenvSources:
             environment = self.select_caller_variables(self._environment, callers_first=callers_first)
             expanders = {layout: self._make_expander(layout, environment, known) for layout in self.layouts}
             completed = {
-                name: self._find_locked(name, known)
+                name: self._find_unreadable_part(name, known)
                 or self._complete(known[name], expanders[self.layout_by_variable[name]])
                 for name in incomplete
             }
@@ -298,14 +306,15 @@ class DotenvSources:
         found = {name for layout, each in mentioned.items() for name in collect_dependencies(layout, each)}
         return [name for name in self.layout_by_variable if name in found and self._declarations[name].compose is None]
 
-    def _find_locked(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
-        """The failure of a value that is built from a locked secret, which must not count as unset."""
-        parts = {name} if any(each.is_protected for each in known.values()) else set()
+    def _find_unreadable_part(self, name: str, known: Mapping[str, ValueOutcome]) -> ValueOutcome | None:
+        """The failure of a value that is built from a locked or unreadable secret, which must not count as unset."""
+        parts = {name} if any(each.error for each in known.values()) else set()
         while new_parts := {*self._list_parts(parts, known)} - parts:
             parts |= new_parts
         for part in sorted(parts):
-            if known[part].is_protected:
-                problem = f"it depends on {part}, which is protected"
+            if known[part].error is not None:
+                state = "is protected" if known[part].is_protected else "could not be read"
+                problem = f"it depends on {part}, which {state}"
                 return ValueOutcome(
                     known[name].declaration, ValueStatus.FAILED, problem=problem, error=known[part].error
                 )

@@ -228,6 +228,11 @@ class Manifest:
         """The service to which a new entry of a declaration goes: that of the project that declares it."""
         return self.services_of(variable)[-len(self.profiles)]
 
+    def is_profile_service(self, service: str) -> bool:
+        """Whether a service is that of an active profile other than ``default``."""
+        base, _, profile = service.rpartition("/")
+        return base in self.document["services"] and profile in self.document["profiles"]
+
     def select_service(self, service: str) -> str:
         """Map an inherited profile's service to the selected profile's. Any other service is returned unchanged."""
         services = self.services

@@ -21,6 +21,7 @@ class ChainLookup:
         value: the value, once it is found.
         place: the place that has it, or that failed.
         source: the source that has it, or that failed.
+        service: that of its entry, if the source is a store.
         failure: the error that ended the search.
         tried: the sources that had no value.
         warnings: failures that did not end the search, because their chain items allow that.
@@ -31,6 +32,7 @@ class ChainLookup:
         self.value: Secret | None = None
         self.place: str | None = None
         self.source: Source | None = None
+        self.service: str | None = None
         self.failure: FactoryWagerError | None = None
         self.tried: list[SourceAttempt] = []
         self.warnings: list[str] = []
@@ -44,6 +46,7 @@ class ChainLookup:
         """Take the answer of the next source in the chain."""
         item, name = self.remaining_chain.pop(0), self.declaration.variable
         place = source.describe_location(self.declaration)
+        self.service = answer.services.get(name)
         failure = answer.failures.get(name)
         if failure is not None:
             if (
@@ -59,6 +62,16 @@ class ChainLookup:
             self.place, self.source = place, source
         else:
             self.tried.append(SourceAttempt(place, answer.reasons.get(name, _NO_VALUE)))
+
+    def continue_with(self, later: ChainLookup) -> None:
+        """Take the result of a further search for the same variable."""
+        self.value = later.value
+        self.place = later.place
+        self.source = later.source
+        self.service = later.service
+        self.failure = later.failure
+        self.tried += [each for each in later.tried if each not in self.tried]
+        self.warnings += later.warnings
 
 
 class _SourceQuery(NamedTuple):

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Protocol
+from typing import Final, Protocol
 
 from ...errors import ArgumentValueError, CorruptError, FactoryWagerError
 from ...flow import Deadline, Flow, Work
 from ...model import Secret
 from ...model.named_tuple import NamedTuple
 from ..manifest.compiled import Declaration
+
+ONLY_INHERITED: Final = "has only an inherited value"  # see `team_precedence`
 
 
 class SourceAnswer(NamedTuple):
@@ -24,11 +26,13 @@ class SourceAnswer(NamedTuple):
         values: the values that it has.
         failures: the errors of values that it could not read.
         reasons: the reasons why it does not have the others, as clauses; without one, it has no such entry.
+        services: in a store, the service of the entry that has each value or error.
     """
 
     values: dict[str, Secret]
     failures: Mapping[str, FactoryWagerError] = {}
     reasons: Mapping[str, str] = {}
+    services: Mapping[str, str] = {}
 
 
 class SourceAttempt(NamedTuple):

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, FactoryWagerError, NotFoundError, warn
+from ...errors import ArgumentValueError, BestPracticeWarning, FactoryWagerError, NotFoundError, warn
 from ...flow import Deadline, Flow
 from ...model import Ref, Secret
 from ...model.dangerous_variables import is_dangerous
@@ -17,7 +17,7 @@ from ...model.settings import Settings
 from ...operations import Operations
 from ..manifest.compiled import READ_ONLY_KINDS, Declaration
 from ..outcome import ValueStatus
-from .source import AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source, SourceAttempt
+from .source import ONLY_INHERITED, AbsentSource, EnvironmentSource, FailedSource, PromptSource, Source
 from .store_source import StoreSource
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..hints import HintBuilder
     from ..project import Project
     from .lease_source import LeaseProvider
-    from .search import ChainLookup
+    from .search import ChainLookup, ChainSearch
 
 
 class ProjectSources:
@@ -146,15 +146,15 @@ class ProjectSources:
                 lookup.value = answer.values.get(name)
                 lookup.failure = None if lookup.value is not None else answer.failures.get(name, lookup.failure)
 
-    def compare_with_team(self, lookups: Mapping[str, ChainLookup], deadline: Deadline) -> Flow[list[str]]:
+    def compare_with_team(
+        self, search: ChainSearch, lookups: Mapping[str, ChainLookup], deadline: Deadline
+    ) -> Flow[list[str]]:
         """Warn of values from the store in use that differ from the team file's; returns their variables.
 
         The team's value replaces an outdated copy, and a value that the profile only inherits.
         """
         kinds = {name: source_keys["kind"] for name, source_keys in self._manifest.sources.items()}
-        for lookup in lookups.values():
-            if lookup.failure is not None and lookup.failure.store == "team":
-                lookup.failure = self._add_resolve_hint(lookup.failure)
+        self._add_resolve_hints(lookups.values())
         declarations = [
             each.declaration
             for each in lookups.values()
@@ -163,37 +163,35 @@ class ProjectSources:
         if not declarations or self._operations.name == "team":
             return []
         from ..team_copies import TeamCopies
+        from .team_precedence import ProfileEntries, replace_with_team_values
 
-        store = (self._settings or Settings.current()).named_store
+        settings = self._settings or Settings.current()
         try:
             team = self.open_store(next(name for name, kind in kinds.items() if kind == "team"))
             shared = team.operations.until(deadline)
-            copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, store)
-            inherited = {pair.name: pair for pair in (yield from copies.find_inherited(declarations))}
+            copies = TeamCopies(self._manifest, self._operations.until(deadline), shared, settings.named_store)
+            inherited = {pair.name for pair in (yield from copies.find_inherited(declarations))}
             found = yield from copies.find_differences(each for each in declarations if each.variable not in inherited)
         except FactoryWagerError:  # a user who is no member works with values of their own
-            return []
+            entries = ProfileEntries(self._project, settings, declarations)
+            names = [each.variable for each in declarations]
+            inherited = {name for name in names if entries.overrides(name, lookups[name].service)}
+            found = []
         warned = [each for each in found if not (each.is_outdated and each.is_unreadable)]
         for each in warned:  # the others fail below
             warn(each.detail, BestPracticeWarning)
-        replaced = {each.pair: "has an outdated copy of the team's value" for each in found if each.is_outdated}
-        for pair, reason in (replaced | dict.fromkeys(inherited.values(), "has only an inherited value")).items():
-            lookup = lookups[pair.name]
-            if lookup.value is not None:
-                lookup.value.wipe()
-            lookup.tried.append(SourceAttempt(lookup.place or "", reason))
-            lookup.source, lookup.place, lookup.failure = team, team.describe_location(lookup.declaration), None
-            try:
-                lookup.value = yield from shared.require(pair.team)
-            except ConflictError as error:
-                lookup.value = None
-                lookup.failure = self._add_resolve_hint(error)
+        reasons = dict.fromkeys(inherited, ONLY_INHERITED)
+        reasons |= {each.pair.name: "has an outdated copy of the team's value" for each in found if each.is_outdated}
+        yield from replace_with_team_values(self._manifest, search, lookups, reasons)
+        self._add_resolve_hints(lookups[name] for name in reasons)
         return [each.pair.name for each in warned]
 
-    def _add_resolve_hint(self, error: FactoryWagerError) -> FactoryWagerError:
-        from ..team_conflicts import add_resolve_hint
+    def _add_resolve_hints(self, lookups: Iterable[ChainLookup]) -> None:
+        for lookup in lookups:
+            if lookup.failure is not None and lookup.failure.store == "team":
+                from ..team_conflicts import add_resolve_hint
 
-        return add_resolve_hint(error, self._hints)
+                lookup.failure = add_resolve_hint(lookup.failure, self._hints)
 
     @cached_property
     def _hints(self) -> HintBuilder:

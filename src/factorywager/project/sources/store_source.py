@@ -134,6 +134,7 @@ class StoreSource:
         answer = SourceAnswer({}, {}, {})
         failures: dict[str, FactoryWagerError] = {}
         remaining: dict[str, Declaration] = {}
+        services: dict[str, str] = {}
         try:
             for declaration in wanted:
                 if declaration.foreign_entry is not None:
@@ -154,12 +155,13 @@ class StoreSource:
                 if in_service:
                     yield from self._read_service(operations, service, in_service, answer, failures)
                     done = answer.values | failures
+                    services |= dict.fromkeys(remaining.keys() & done.keys(), service)
                     remaining = {name: each for name, each in remaining.items() if name not in done}
         except BaseException:
             for value in answer.values.values():
                 value.wipe()
             raise
-        return answer._replace(failures=failures)
+        return answer._replace(failures=failures, services=services)
 
     def _read_service(
         self,

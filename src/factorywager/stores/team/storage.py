@@ -39,7 +39,11 @@ def find(place: str) -> str:
     if place:
         path = os.path.abspath(place)
         return os.path.join(path, TEAM_FILE_NAME) if os.path.isdir(path) else path
-    start = identify_path(os.curdir)
+    return find_nearest(identify_path(os.curdir))
+
+
+def find_nearest(start: str) -> str:
+    """The nearest team file from a directory up to the top of the repository; if there is none, its place there."""
     paths = (os.path.join(directory, TEAM_FILE_NAME) for directory in list_search_path(start))
     return next(filter(os.path.lexists, paths), os.path.join(start, TEAM_FILE_NAME))
 
@@ -47,8 +51,7 @@ def find(place: str) -> str:
 def format_store_name(directory: str) -> str:
     """The value of ``--store`` that opens the team file of a project's directory from the current one."""
     cwd = os.path.join(identify_path(os.curdir), "")
-    paths = (os.path.join(each, TEAM_FILE_NAME) for each in list_search_path(directory))
-    path = next(filter(os.path.lexists, paths), os.path.join(directory, TEAM_FILE_NAME))
+    path = find_nearest(directory)
     return STORE if cwd.startswith(os.path.join(directory, "")) or path == find("") else f"{STORE}://{path}"
 
 

@@ -17,7 +17,7 @@ from ..hints import format_command
 from .get import EntryValue, read_entry
 
 if TYPE_CHECKING:
-    from ....project.manifest.compiled import Declaration
+    from ....project.manifest.compiled import Declaration, Manifest
     from ....project.resolver import Resolver
     from ...session import Session
 
@@ -41,6 +41,8 @@ def find_in_project(session: Session, name: str, version: int | None) -> EntryVa
             if entry_ref is None or not _is_delivered_as_stored(session, name, declaration, entry_ref):
                 return _resolve_variable(session, current.resolver(session), declaration, entry_ref)
         except NotFoundError as error:
+            if _may_hide_team_value(current.project(session).manifest, entry_ref, error):
+                raise
             missing = error
     if entry_ref is not None:
         return read_entry(session, Reference(entry_ref), version)
@@ -49,6 +51,17 @@ def find_in_project(session: Session, name: str, version: int | None) -> EntryVa
     if (shared := naming.find_shared_entry(session, name)) is not None:
         return read_entry(session, Reference(shared), version)
     raise missing or session.operations.missing(session.ref(name))
+
+
+def _may_hide_team_value(manifest: Manifest, entry_ref: Ref | None, error: NotFoundError) -> bool:
+    """Whether to print no other entry for a profile's variable, because that could stand in for the team's value."""
+    if not manifest.reads_team or not any(map(manifest.is_profile_service, manifest.services)):
+        return False
+    return error.__cause__ is not None or _is_inherited(manifest, entry_ref)  # the cause is a missing team key
+
+
+def _is_inherited(manifest: Manifest, entry_ref: Ref | None) -> bool:
+    return entry_ref is not None and manifest.select_service(entry_ref.service) != entry_ref.service
 
 
 def _is_delivered_as_stored(session: Session, name: str, declaration: Declaration, entry_ref: Ref) -> bool:
@@ -60,7 +73,7 @@ def _is_delivered_as_stored(session: Session, name: str, declaration: Declaratio
         )  # the whole entry is meant
     if session.options.store is not None and session.store != FORWARDED_STORE:
         return True
-    if manifest.dotenvs and manifest.select_service(entry_ref.service) != entry_ref.service:
+    if manifest.dotenvs and _is_inherited(manifest, entry_ref):
         return False  # the profile's dotenv file may replace the inherited value
     kinds = [kind for link in declaration.chain if (kind := manifest.sources[link.source]["kind"]) != "env"]
     is_first = kinds[:1] == ["store"] and "team" not in kinds and manifest.is_entry_of(declaration, entry_ref.name)
@@ -83,6 +96,8 @@ def _resolve_variable(
     if outcome.value is None and resolver.dotenv.replaces_inherited_entry(declaration.variable):
         return _read_profile_blank(resolver, declaration)
     is_callers = outcome.source is None or outcome.source.endswith(f"(${declaration.variable})")
+    if _is_inherited(resolver.manifest, entry_ref) and (outcome.error is not None or outcome.has_skipped_inherited):
+        entry_ref = None
     if entry_ref is not None and (is_callers or outcome.status == "invalid"):
         return read_entry(session, Reference(entry_ref))
     resolver.require(outcomes)

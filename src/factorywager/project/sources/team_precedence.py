@@ -1,0 +1,95 @@
+"""A profile's own entry in the team file comes before a value that the profile inherits, even if it cannot be read.
+
+So somebody who cannot read it gets an error, and never a development value. Only their own value for that profile, or
+their environment, takes its place.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from ..manifest.compiled import Declaration
+from .source import SourceAttempt
+
+if TYPE_CHECKING:
+    from ...flow import Flow
+    from ...model.settings import Settings
+    from ..manifest.compiled import Manifest
+    from ..project import Project
+    from ..team_file import TeamFileIndex
+    from .search import ChainLookup, ChainSearch
+
+
+class ProfileEntries:
+    """The entries that the selected profiles have in the team's files. It needs no key.
+
+    If a file is missing or damaged, or has a newer format, the profile may have any entry, and counts as having it.
+    """
+
+    def __init__(self, project: Project, settings: Settings, declarations: Iterable[Declaration]) -> None:
+        self._manifest = manifest = project.manifest
+        self._services: dict[str, str] = {}
+        self._project = project
+        self._settings = settings
+        for declaration in declarations:
+            source = _find_team_source(manifest, declaration)
+            if source is None or declaration.foreign_entry is not None:
+                continue
+            for ref in manifest.list_refs(declaration, source, manifest.sources[source].get("service")):
+                if manifest.is_profile_service(ref.service) and self._index.may_have(ref):
+                    self._services[declaration.variable] = ref.service
+                    break
+
+    def find_service(self, variable: str) -> str | None:
+        """Return the strongest service of a profile in which the team has a variable."""
+        return self._services.get(variable)
+
+    def overrides(self, variable: str, own_service: str | None) -> bool:
+        """Whether the team's entry comes before the user's entry in that service."""
+        services = self._manifest.services_of(variable)
+        team_service = self.find_service(variable)
+        if team_service not in services or own_service not in services:
+            return False
+        return services.index(team_service) < services.index(own_service)
+
+    @cached_property
+    def _index(self) -> TeamFileIndex:
+        from ...stores.provider import find_store_address
+        from ..team_file import TeamFileIndex
+
+        return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
+
+
+def replace_with_team_values(
+    manifest: Manifest, search: ChainSearch, lookups: Mapping[str, ChainLookup], reasons: Mapping[str, str]
+) -> Flow[None]:
+    """Give up values from the user's store for the team's. If one is unreadable, only the environment can replace it.
+
+    Args:
+        reasons: for each of those variables, why the user's value is not used.
+    """
+    for name, reason in reasons.items():
+        lookup = lookups[name]
+        if lookup.value is not None:
+            lookup.value.wipe()
+        lookup.tried.append(SourceAttempt(lookup.place or "", reason))
+    declarations = [lookups[name].declaration for name in reasons]
+    found = yield from search.run([_resume_chain(manifest, each, ()) for each in declarations])
+    unreadable = [each for each in declarations if found[each.variable].value is None]
+    found |= yield from search.run([_resume_chain(manifest, each, ("env",)) for each in unreadable])
+    for name, result in found.items():
+        lookups[name].continue_with(result)
+
+
+def _find_team_source(manifest: Manifest, declaration: Declaration) -> str | None:
+    return next((item.source for item in declaration.chain if manifest.sources[item.source]["kind"] == "team"), None)
+
+
+def _resume_chain(manifest: Manifest, declaration: Declaration, earlier_kinds: Collection[str]) -> Declaration:
+    """Return the declaration with its chain from the team file on, after its earlier sources of these kinds."""
+    kinds = [manifest.sources[item.source]["kind"] for item in declaration.chain]
+    start = kinds.index("team")
+    chain = [item for at, item in enumerate(declaration.table["chain"]) if at >= start or kinds[at] in earlier_kinds]
+    return Declaration(declaration.variable, {**declaration.table, "chain": chain})

@@ -1,0 +1,156 @@
+"""Whoever cannot read a profile's value in the team file gets an error, and never a development value instead."""
+
+from __future__ import annotations
+
+import json
+import sys
+
+import pytest
+
+from .shop_team import DEV, LIVE, PRODUCTION, ShopTeam, format_lines
+from .user import User
+
+pytestmark = pytest.mark.long
+
+LOAD = "import os, factorywager.blocking as fw; fw.load(); print(os.environ['API_KEY'])"
+READERS = ("run -- printenv API_KEY", "get API_KEY", "export --secrets", "check", "project inject template")
+
+
+@pytest.fixture
+def team(tmp_path):
+    return ShopTeam(User(tmp_path / "ada"))
+
+
+def store_copies(user):
+    for name, value in DEV.items():
+        user.do(f"set {name}", value)
+    return user
+
+
+def edit_team_file(user, change):
+    path = user.directory / "factorywager.team"
+    path.write_text(change(path.read_text()))
+
+
+def make_leaver(team):
+    bob = store_copies(team.join("bob"))
+    team.ada.do("team remove bob")
+    team.share()
+    bob.shell("git pull -q")
+    return bob
+
+
+def make_keyless(team):
+    return store_copies(team.clone("bob"))
+
+
+def make_damaged(team):
+    bob = store_copies(team.join("bob"))
+    edit_team_file(bob, lambda text: text.replace('/production",', "/produc"))
+    return bob
+
+
+def make_newer(team):
+    bob = store_copies(team.join("bob"))
+    edit_team_file(bob, lambda text: text.replace('"factorywager-team":1', '"factorywager-team":99'))
+    return bob
+
+
+def make_deleted(team):
+    bob = store_copies(team.join("bob"))
+    (bob.directory / "factorywager.team").unlink()
+    bob.shell("rm -rf .git")
+    return bob
+
+
+def assert_fails_for_production(user):
+    (user.directory / "template").write_text("{{ API_KEY }}\n")
+    results = [user.fw(line, FACTORYWAGER_PROFILE="production") for line in READERS]
+    results.append(user.start("env", "FACTORYWAGER_PROFILE=production", sys.executable, "-c", LOAD))
+    for done in results:
+        said = done.out.decode() + done.err
+        assert done.status != 0, said
+        assert "team" in said
+        assert DEV["API_KEY"] not in said
+
+
+@pytest.mark.parametrize("make", [make_leaver, make_keyless, make_damaged, make_newer, make_deleted])
+def test_development_copies_do_not_stand_in_for_production(team, make):
+    bob = make(team)
+    assert_fails_for_production(bob)
+    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
+
+
+def test_explain_status_and_push_do_not_choose_the_development_copy(team):
+    bob = make_leaver(team)
+    explained = json.loads(bob.do(f"project explain API_KEY {PRODUCTION} --json"))
+    assert explained["status"] == "failed"
+    assert any("not used here" in each["state"] for each in explained["others"])
+    assert bob.fw(f"status {PRODUCTION}").status != 0
+    pushed = bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed")
+    assert pushed.status != 0
+    assert not (bob.home / "pushed").exists()
+
+
+def test_a_value_that_production_inherits_for_members_is_inherited(team):
+    assert make_leaver(team).do(f"get MAIL_TOKEN {PRODUCTION}") == DEV["MAIL_TOKEN"] + "\n"
+
+
+@pytest.mark.parametrize("make", [make_leaver, make_keyless])
+def test_the_environment_or_an_own_value_stands_in(team, make):
+    bob = make(team)
+    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
+    assert bob.do(f"get API_KEY {PRODUCTION}", **LIVE) == LIVE["API_KEY"] + "\n"
+    assert bob.fw(f"run -- fw run {PRODUCTION} -- true").status != 0  # those are not the user's own variables
+    for name, value in LIVE.items():
+        bob.do(f"set {name} {PRODUCTION}", value)
+    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY") == LIVE["API_KEY"] + "\n"
+
+
+def test_a_job_without_a_team_key_works_from_its_environment(team):
+    job, values = team.clone("job"), DEV | LIVE
+    assert job.do(f"run {PRODUCTION} -- printenv API_KEY", **values) == LIVE["API_KEY"] + "\n"
+    for line in (f"check {PRODUCTION}", "scan .", f"scan . {PRODUCTION}"):
+        job.do(line, **values)
+
+
+@pytest.mark.parametrize("inherits", ['["default"]', "[]"])
+def test_a_development_line_does_not_stand_in(team, inherits):
+    bob = team.clone("bob")
+    manifest = bob.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace('["default"]', inherits))
+    (bob.directory / ".env").write_text(format_lines(DEV))
+    assert_fails_for_production(bob)
+
+
+def test_a_line_in_another_file_that_the_app_loads_does_not_stand_in(team):
+    bob = team.clone("bob")
+    (bob.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
+    (bob.directory / ".env").write_text(format_lines(DEV))
+    (bob.directory / ".env.local").write_text(format_lines(DEV))
+    assert bob.fw(f"run {PRODUCTION} -- true").status == 3
+
+
+def test_a_default_and_values_built_from_it_do_not_stand_in(team):
+    bob = make_keyless(team)
+    declarations = (
+        'DB_PASSWORD = { secret = false, default = "dev-default" }\n'
+        'DB_URL = { compose = "postgres://app:${DB_PASSWORD}@db/shop" }\n'
+        "QUEUE_URL = { expand = true }"
+    )
+    manifest = bob.directory / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("DB_PASSWORD = {}", declarations))
+    bob.do("set QUEUE_URL", "amqp://app:${DB_PASSWORD:-dev-fallback}@queue")
+    for name in ("DB_PASSWORD", "DB_URL", "QUEUE_URL"):
+        done = bob.fw(f"get {name} {PRODUCTION}")
+        assert (done.status, done.out) == (3, b""), name
+        assert "team key" in done.err
+
+
+def test_the_shell_hook_loads_no_development_value(team):
+    bob = make_leaver(team)
+    bob.do(f"allow --shell {PRODUCTION}")
+    script = 'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; env'
+    done = bob.start("bash", "-c", script)
+    assert "not a member" in done.err
+    assert DEV["API_KEY"] not in done.out.decode()
